@@ -88,13 +88,49 @@ const expiry = fc.oneof(
   tagged('unix-deadline', { ttlMs: uint, unixMs: uint }),
   tagged('lease', { lease: uint }),
 );
+const yes = fc.constant(true as const);
+const coverage = { marker: bytes, entries: few(bytes) };
+const orphan = { key: bytes, marker: bytes, entry: bytes };
+const indexCheck = fc.oneof(
+  tagged('absent-or-value', { key: bytes, value: bytes }),
+  tagged('index', { key: bytes, marker: bytes, since: optional(uint), settled: optional(uint) }),
+  tagged('orphan', orphan),
+);
+const indexStep = fc.oneof(
+  tagged('put', {
+    key: bytes,
+    value: bytes,
+    expiry,
+    covers: few(fc.record({ ...coverage, isPartial: optional(yes) })),
+  }),
+  tagged('put', { key: bytes, value: bytes, expiry, covered: yes }),
+  tagged('delete', { key: bytes, covered: yes }),
+  tagged('cover', { key: bytes, ...coverage }),
+  tagged('mark', { key: bytes, marker: bytes }),
+  tagged('unmark', { key: bytes, marker: bytes, record: bytes, sequence: uint }),
+  tagged('delete-entry', { key: bytes, holder: bytes }),
+  tagged('drop-orphan', orphan),
+  tagged('relist-orphan', orphan),
+);
+const indexState = optional(
+  fc.record({ since: uint, isVerified: fc.boolean(), newestMark: uint, isRestoring: optional(yes) }),
+);
+const indexMarks = few(fc.record({ sequence: uint, record: bytes, changedKey: bytes }));
+const entryQuery = {
+  key: bytes,
+  marker: bytes,
+  detail: fc.constantFrom('holders' as const, 'records' as const, 'listed' as const),
+  marksAfter: optional(uint),
+};
 const check = fc.oneof(
+  { arbitrary: indexCheck, weight: 3 },
   tagged('version', { key: bytes, version: uint }),
   tagged('exists', { key: bytes }),
   tagged('value', { key: bytes, value: bytes }),
   tagged('lock', { key: bytes, token: uint }),
 );
 const step = fc.oneof(
+  { arbitrary: indexStep, weight: 6 },
   tagged('put', { key: bytes, value: bytes, expiry }),
   tagged('delete', { key: bytes }),
   tagged('add', { key: bytes, delta: int64, min: optional(int64), max: optional(int64), expiry }),
@@ -180,6 +216,9 @@ const plainCommand: fc.Arbitrary<Command> = fc.oneof(
   tagged('lease-revoke', { key: bytes, lease: uint }),
   tagged('lease-break', { key: bytes, lease: uint }),
   tagged('lease-list', { key: bytes, after: uint }),
+  tagged('index-register', { key: bytes, verifies: optional(uint) }),
+  tagged('index-unregister', { key: bytes, upTo: optional(uint) }),
+  tagged('index-clean', { key: bytes }),
   tagged('purge', { key: bytes, end: optional(bytes) }),
   tagged('reserve', {
     key: bytes,
@@ -262,6 +301,7 @@ export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
   tagged('leases', { leases: few(fc.record(leaseStatus)), next: optional(uint) }),
   tagged('acquired', { token: uint, lease: uint }),
   tagged('claim', { token: uint, isHeld: fc.boolean() }),
+  tagged('index-registered', { state: indexState }),
   tagged('fenced', { version: uint }),
 );
 
@@ -278,6 +318,10 @@ const query = fc.oneof(
   }),
   tagged('quota-use', { key: bytes, epoch: uint, isExact: fc.boolean(), intent: fc.option(uint, { nil: undefined }) }),
   tagged('record', { key: bytes }),
+  tagged('index-marks', { key: bytes, after: uint }),
+  tagged('index-entry', entryQuery),
+  tagged('index-entries', { ...entryQuery, end: bytes, reverse: fc.boolean(), keysMax: uint }),
+  tagged('index-list', { key: bytes }),
   tagged('history', {
     key: bytes,
     end: expected,
@@ -337,6 +381,27 @@ export const groupReply: fc.Arbitrary<GroupReply> = fc.oneof(
   fc.record({ type: fc.constant('session' as const), session: uint, served }),
   tagged('ttl', {
     found: optional(fc.record({ version: uint, expiresInMs: optional(uint), lease: optional(uint) })),
+    served,
+  }),
+  tagged('index-marks', { state: indexState, marks: indexMarks, next: optional(uint), served }),
+  tagged('index-entries', {
+    state: indexState,
+    entries: few(
+      fc.record({
+        key: bytes,
+        version: uint,
+        holder: bytes,
+        record: optional(fc.record({ version: uint, value: bytes })),
+        isListed: fc.boolean(),
+      }),
+    ),
+    next: expected,
+    marks: optional(indexMarks),
+    served,
+  }),
+  tagged('index-list', {
+    indexes: few(fc.record({ marker: bytes, marks: uint, orphans: uint })),
+    next: expected,
     served,
   }),
   tagged('removals', { versionMax: uint, served }),

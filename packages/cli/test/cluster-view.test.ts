@@ -69,6 +69,16 @@ test('status totals the transactions, and names the home group that blocks the o
   );
 });
 
+test('status totals the backlog of indexes over the partitions, and does not count it as a fault', async () => {
+  const groupFields = { 1: { unsettledRecords: 1000, orphanedEntries: 1 }, 2: { unsettledRecords: 200 } };
+  const lagging = { 1: { appliedIndex: 3, unsettledRecords: 9999 } };
+  const answers = { 1: { leading: true, groupFields }, 2: { groupFields }, 3: { groupFields: lagging } };
+  const { json, lines } = reportStatus(await view(answers), (_, text) => text);
+  expect(json.indexBacklog).toEqual({ unsettledRecords: 1200, orphanedEntries: 1 });
+  expect(lines).toContain('indexes   1200 unsettled records, 1 orphan');
+  expect(json.health.level).toBe('healthy');
+});
+
 test('a group whose leader has lost both followers is shown as "no majority"', async () => {
   const answers = { 1: { leading: true, suspects: [2, 3] } };
   expect((await view(answers)).groups[1]).toMatchObject({ leader: 1, state: 'no majority', silent: [2, 3] });

@@ -61,6 +61,8 @@ export type {
   BucketScanOptions,
   BucketWatchOptions,
   SchemaBucketOptions,
+  PageOptions,
+  RecordPage,
   UpdateOptions,
 } from './records/buckets/buckets.ts';
 export type { Buckets } from './records/open-bucket.ts';
@@ -71,11 +73,13 @@ export type {
   IndexDefinitions,
   IndexedBucket,
   IndexPageOptions,
+  IndexRangeOptions,
   IndexResult,
   IndexScalar,
   IndexScanOptions,
   IndexValue,
   IndexValueOf,
+  MultiValueIndexDefinition,
   ReindexOptions,
   ReindexResult,
   TransactionIndex,
@@ -83,6 +87,7 @@ export type {
   UniqueIndexName,
 } from './records/indexes/indexes.ts';
 export type { IndexDuplicate } from './records/indexes/unique-violation-error.ts';
+export type { ReindexProgress } from './records/indexes/reindex-progress.ts';
 export { UniqueViolationError } from './records/indexes/unique-violation-error.ts';
 export type { Codec } from './records/buckets/codecs.ts';
 export { bytes, json, richJson, text } from './records/buckets/codecs.ts';

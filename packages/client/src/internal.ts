@@ -4,6 +4,7 @@ export { viewCluster } from './cluster/status/cluster-view.ts';
 export { diskStateOf } from './cluster/status/disk-warnings.ts';
 export type { GroupState, GroupView } from './cluster/status/group-views.ts';
 export type { Finding, Health } from './cluster/status/health.ts';
+export type { IndexBacklog } from './cluster/status/index-backlog.ts';
 export type { LeadersView } from './cluster/status/leaders-view.ts';
 export type { NodeAnswer } from './cluster/status/node-answer.ts';
 export { awaitsRaise } from './cluster/status/old-version.ts';
@@ -30,6 +31,7 @@ export {
   clientsOf,
   createRootClient,
   recordBackup,
+  restoreMarksOf,
   scanWholeOf,
   scrubNodesOf,
 } from './client/connect.ts';
@@ -45,10 +47,12 @@ export { type ConnectionUrl, formatConnectionUrl, isConnectionUrl } from './call
 export { resolveTarget, type Target, URL_VARIABLE } from './calls/options/target.ts';
 export { type Risk, riskOf } from './calls/options/risky-options.ts';
 export { missingPagesText } from './backup/missing-pages.ts';
-export { openBackup, savedEntriesOf } from './backup/open-backup.ts';
+export { openBackup, savedBlocksOf } from './backup/open-backup.ts';
+export type { SavedMarks } from './core/backup-blocks.ts';
 export type { BackupFacts } from './backup/check-backup.ts';
 export type { BackupEntry } from './backup/backup-file.ts';
 export { asStored, storedValueOf } from './calls/boundary/large-redis-values.ts';
+export { indexRootOf, indexSeparatorAfter, namesIndexKeys } from './records/indexes/index-listing.ts';
 export { unlessForeign } from './keys/reads/unless-foreign.ts';
 export type { WholeResult } from './keys/reads/whole-scan.ts';
 export type { KeyStep } from './core/procedures/large-transaction.ts';

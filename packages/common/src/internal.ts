@@ -108,10 +108,44 @@ export type { RecordBackupCommand } from './key-value/record-backup.ts';
 export { BACKUP_RECORD_GROUP } from './key-value/record-backup.ts';
 export type { BackupStatus, RevertReach } from './status/status.ts';
 export { definitionOfAnswer, isAnswer } from './key-value/queries.ts';
+export { pageOf } from './key-value/scan.ts';
 export { keyAfter } from './keys/records.ts';
 export { isSlackCheck, SLACK_ID_START } from './key-value/slack-check.ts';
 export type { Steps } from './key-value/transactions.ts';
-export { extendedOverheadOf, groupsOfSteps } from './key-value/transactions.ts';
+export { extendedOverheadOf, groupsOfSteps, stepBytes } from './key-value/transactions.ts';
+export { bucketPrefixOf, isEntryOf, isMaintainedEntry, isRecordOf } from './keys/index-keys.ts';
+export type { Coverage, IndexCheck, IndexOperation } from './key-value/index-steps.ts';
+export {
+  coverageBytes,
+  isIndexStep,
+  readCoverage,
+  readIndexOperation,
+  writeCoverage,
+  writeIndexStep,
+} from './key-value/index-steps.ts';
+export type {
+  IndexCleanCommand,
+  IndexRegisterCommand,
+  IndexRegistered,
+  IndexState,
+  IndexUnregisterCommand,
+} from './key-value/index-registration.ts';
+export type {
+  IndexAnswer,
+  IndexEntriesAnswer,
+  IndexEntriesQuery,
+  IndexEntry,
+  IndexEntryDetail,
+  IndexEntryQuery,
+  IndexListAnswer,
+  IndexListQuery,
+  IndexMark,
+  IndexMarksAnswer,
+  IndexMarksQuery,
+  IndexQuery,
+  ListedIndex,
+} from './key-value/index-queries.ts';
+export { indexEntryBytes, isIndexQuery } from './key-value/index-queries.ts';
 export type {
   DecideCommand,
   Decision,
@@ -149,6 +183,7 @@ export {
   HISTORY_PREFIXES_MAX,
   KEPT_PREFIXES_MS,
   HISTORY_SKEW_MS_MAX,
+  INDEX_ENTRIES_PER_RECORD_MAX,
   INTENT_BYTES_PER_GROUP_MAX,
   EXTENDED_TRANSACTION_BYTES_MAX,
   EXTENDED_TRANSACTION_STEPS_MAX,

@@ -64,14 +64,20 @@ describe('requests', () => {
       kinds.note(sent);
       expect(decodeRequests(encodeRequests(sent))).toEqual(sent);
     });
-    fc.assert(property, everyKind);
+    // Most requests have no commands, so the kinds of steps are too rare among them.
+    const commands = encodeCommands(
+      fc.sample(command, fixed).map((each, place) => ({ sequence: place, command: each })),
+    );
+    const request = { type: 'execute', group: 1, session: 1, floor: 0, after: 0, commands };
+    fc.assert(property, { ...everyKind, examples: [[[{ id: 1, body: { type: 'group', forward: false, request } }]]] });
     const expected = [
       'access cancel check-in clients credit group layout snapshot status create enforce fetch backup restore list revoke',
       'execute local-read open-session read revision get gets scan ttl lock-state lock-list removals history record usage quota-use',
       'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke lease-break',
       'version exists value touch expire none keep initial-ttl past-deadline unix-deadline lease idempotent',
       'distributed prepare decide finish resolve forget history-set history-hold purge reserve part end-parts decide-parts',
-      'record-backup',
+      'record-backup index-register index-unregister index-clean index-marks index-entry index-entries index-list',
+      'absent-or-value index orphan cover mark unmark delete-entry drop-orphan relist-orphan',
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });
@@ -172,12 +178,17 @@ describe('replies', () => {
       kinds.note(sent);
       expect(decodeReplies(encodeReplies(sent))).toEqual(sent);
     });
-    // The results of steps are too rare for a sample.
+    // Results, and above all those of steps, are too rare among the replies.
     const committed = { type: 'committed', version: 1, results: [{ type: 'touched', existed: true }] };
-    const body = { type: 'results', results: [committed], served: { node: 1, ballot: 1, revision: 1 } };
+    const body = {
+      type: 'results',
+      results: [committed, ...fc.sample(commandResult, fixed)],
+      served: { node: 1, ballot: 1, revision: 1 },
+    };
     fc.assert(property, { ...everyKind, examples: [[[{ id: 1, body }]]] });
     const expected = [
       'access token-table token-set token-merge session results value values refused layout status clients snapshot checked-in revision page ttl lock-state lock-list removals history record usage quota-use',
+      'index-marks index-entries index-list index-registered',
       'forming member spare elsewhere rejected not-yet',
       'written mismatch deleted added failed acquired committed touched range-deleted lease renewed revoked leases claim fenced verdict settled history-policy reserved put delete expired',
     ];

@@ -34,7 +34,7 @@ export function summarize(observation: Observation, seesQuota: (prefix: string) 
     return { ...base, ...viewStartup(own), epoch: 0, clusterVersion: 0, nodes: [], groups: [], spares: [] };
 
   const view = viewCluster(layout, answers, Date.now(), seesQuota);
-  const { health, findings, leaders, backup, revert } = view;
+  const { health, findings, leaders, backup, revert, indexBacklog } = view;
   const inSyncOn = new Map(answers.map(({ id, status }) => [id, status && groupsInSync(status)]));
   return {
     ...base,
@@ -52,6 +52,7 @@ export function summarize(observation: Observation, seesQuota: (prefix: string) 
     quotas: view.quotas.map(viewQuota).sort((a, b) => b.share - a.share),
     backup,
     revert,
+    indexBacklog,
   };
 }
 

@@ -1,9 +1,10 @@
 /**
  * Collapses a listing into folders. A folder is the start of a key, up to and including the first separator after the
- * prefix.
+ * prefix. The indexes of a bucket form a folder too.
  *
  * Invariant: the scan restarts behind each folder, so the work does not depend on the number of keys in it.
  */
+import { indexSeparatorAfter } from '@kvorum/client/internal';
 import { keysWith } from '@kvorum/common';
 
 export interface Folder {
@@ -22,9 +23,13 @@ export async function* withFolders<Entry extends { readonly key: Uint8Array }>(
   scan: (from: Uint8Array) => AsyncIterable<Entry>,
   { prefix, separator, cursor }: Options,
 ): AsyncGenerator<Entry | Folder> {
+  const separators = [separator, indexSeparatorAfter(prefix ?? new Uint8Array())];
   const folderOf = (key: Uint8Array): Uint8Array | undefined => {
-    const at = Buffer.from(key).indexOf(separator, prefix?.length);
-    return at === -1 ? undefined : Uint8Array.from(key.subarray(0, at + separator.length));
+    const ends = separators.flatMap((each) => {
+      const at = Buffer.from(key).indexOf(each, prefix?.length);
+      return at === -1 ? [] : [at + each.length];
+    });
+    return ends.length === 0 ? undefined : Uint8Array.from(key.subarray(0, Math.min(...ends)));
   };
   let folder = cursor && folderOf(cursor);
   do {

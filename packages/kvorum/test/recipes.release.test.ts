@@ -8,8 +8,10 @@ import type { Client, Namespace } from '@kvorum/client';
 import * as kvorum from '@kvorum/client';
 import type { TestCluster } from '@kvorum/testing';
 import { startTestCluster } from '@kvorum/testing';
+import { Queue, Worker } from 'bullmq';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
+import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { until } from '@kvorum/test-support/until';
 
 const page = readFileSync(new URL('../../../docs/guide/recipes.md', import.meta.url), 'utf8');
@@ -339,5 +341,97 @@ describe('liveConfig', () => {
     const { errors, rate } = await start('old');
     expect(rate()).toBe(1);
     expect(errors).toEqual([expect.any(kvorum.InvalidValueError)]);
+  });
+});
+
+describe('outbox', () => {
+  const enqueue = load('enqueue');
+  let connection: object;
+
+  beforeAll(async () => {
+    const gateway = await serveRedis(cluster);
+    connection = { host: '127.0.0.1', port: gateway.port };
+    return () => gateway[Symbol.asyncDispose]();
+  });
+
+  /** A queue of its own, whose outbox is empty. */
+  function newQueue(name: string): Queue {
+    const queue = new Queue(`{${name}}`, { connection });
+    onTestFinished(() => queue.close());
+    return queue;
+  }
+
+  async function startRelay(queue: Pick<Queue, 'add'>) {
+    const { client, app } = await connect();
+    const stop = new AbortController();
+    const errors: unknown[] = [];
+    const globals = {
+      console: { error: (error: unknown) => errors.push(error) },
+      modules: { 'node:timers/promises': { setTimeout: () => timers.setImmediate() } },
+    };
+    const ended: Promise<void> = load('relay', globals)(app, queue, stop.signal);
+    onTestFinished(() => stop.abort());
+    return { client, errors, stop: () => (stop.abort(), ended) };
+  }
+
+  const signUp = (user: string) => admin.transaction((tx) => enqueue(admin, tx, 'welcome', { user }));
+  const drained = () => expect.poll(() => admin.count({ prefix: 'outbox/' }), { timeout: 10_000 }).toBe(0);
+  const usersIn = async (queue: Queue) => (await queue.getJobs()).map(({ data }) => data.user).sort();
+
+  it('enqueues one job per commit, and none for a failed or repeated attempt', async () => {
+    const queue = newQueue('commits');
+    await signUp('early');
+    const relays = [await startRelay(queue), await startRelay(queue)];
+    const failing = admin.transaction((tx) => {
+      enqueue(admin, tx, 'welcome', { user: 'failed' });
+      throw new Error('no seat');
+    });
+    await expect(failing).rejects.toThrow('no seat');
+    const other = (await connect()).app;
+    await admin.transaction(async (tx) => {
+      await tx.get('seats');
+      enqueue(admin, tx, 'welcome', { user: `attempt ${tx.attempt}` });
+      tx.put('seats', 'taken');
+      if (tx.attempt === 1) await other.put('seats', 'changed');
+    });
+    await drained();
+    expect(await usersIn(queue)).toEqual(['attempt 2', 'early']);
+    await Promise.all(relays.map((relay) => relay.stop()));
+    expect(relays.flatMap(({ errors }) => errors)).toEqual([]);
+  });
+
+  it.each(['before', 'after'])('runs the job once if the relay crashes %s its add', async (moment) => {
+    const queue = newQueue(moment);
+    const runs: unknown[] = [];
+    const worker = new Worker(queue.name, async ({ data }) => void runs.push(data.user), { connection });
+    onTestFinished(() => worker.close(true));
+    const reached = gate();
+    const crashing = await startRelay({
+      async add(...job) {
+        if (moment === 'after') await queue.add(...job);
+        reached.open();
+        return forever();
+      },
+    });
+    await signUp('ada');
+    await reached.opened;
+    if (moment === 'after') await expect.poll(() => queue.getCompletedCount(), { timeout: 10_000 }).toBe(1);
+    void crashing.stop();
+    await crash(crashing.client, 'outbox');
+    const successor = await startRelay(queue);
+    await drained();
+    await until(() => runs.length > 0);
+    expect([runs, await usersIn(queue)]).toEqual([['ada'], ['ada']]);
+    await successor.stop();
+  });
+
+  it('keeps a job until the queue takes it', async () => {
+    const queue = newQueue('outage');
+    const error = new Error('no connection');
+    const relay = await startRelay({ add: vi.fn((...job) => queue.add(...job)).mockRejectedValueOnce(error) });
+    await signUp('ada');
+    await drained();
+    expect([await usersIn(queue), relay.errors]).toEqual([['ada'], [error]]);
+    await relay.stop();
   });
 });

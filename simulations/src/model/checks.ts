@@ -13,6 +13,12 @@ export function passes(model: GroupModel, check: TransactionCheck): boolean {
       return found !== undefined;
     case 'value':
       return found?.value === decodeUtf8(check.value);
+    case 'absent-or-value':
+      return found === undefined || found.value === decodeUtf8(check.value);
+    // The model has no registrations.
+    case 'index':
+    case 'orphan':
+      return false;
     case 'lock':
       return model.queueOf(key).some(({ token, permits }, place) => token === check.token && place < permits);
   }

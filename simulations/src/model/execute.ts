@@ -5,6 +5,7 @@
 import type { Command, LockCommand, TransactionOperation } from '@kvorum/common';
 import { decodeUtf8, KEEP_EXPIRY } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
+import { isIndexStep } from '@kvorum/common/internal';
 import { passes } from './checks.ts';
 import type { GroupModel } from './group-model.ts';
 import { isBlocked, KEY_COMMANDS, locksOf } from './locks.ts';
@@ -123,6 +124,9 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
     case 'end-parts':
     case 'history-hold':
     case 'record-backup':
+    case 'index-register':
+    case 'index-unregister':
+    case 'index-clean':
       return;
     case 'history-set':
       return model.retention.configure(command, model.revision);
@@ -158,7 +162,7 @@ function operateAll(model: GroupModel, { operations }: Steps): void {
 
 function operate(model: GroupModel, operation: TransactionOperation): void {
   const key = decodeUtf8(operation.key);
-  if (operation.type === 'get') return;
+  if (operation.type === 'get' || isIndexStep(operation)) return;
   if (operation.type === 'delete') return model.remove(key, 'delete');
   const isNew = !model.values.has(key);
   if (operation.type === 'put') model.put(key, decodeUtf8(operation.value));

@@ -204,6 +204,9 @@ function replyText(reply: GroupReply): string {
     case 'removals':
     case 'usage':
     case 'quota-use':
+    case 'index-marks':
+    case 'index-entries':
+    case 'index-list':
     case 'history':
     case 'record':
       return reply.type;

@@ -10,6 +10,7 @@ const CORES = [
   'packages/linearizability/dist/',
   'packages/server/dist/core/',
   'packages/client/dist/core/',
+  'packages/client/dist/records/',
   'packages/redis/dist/execution/transaction/',
   // The simulator's own code.
   'simulations/dist/faults/',

@@ -60,7 +60,8 @@ function textOf({ text }: Finding): string {
 }
 
 export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly string[][] = []) {
-  const { layout, health, findings, nodes, groups, outages, transactions, backup, restore, revert } = view;
+  const { layout, health, findings, nodes, groups, outages, transactions, indexBacklog, backup, restore, revert } =
+    view;
   const { clusterId, epoch } = layout;
   const warnings = findings.filter(({ kind }) => kind !== 'outage').map(textOf);
   const versions = viewVersions(view);
@@ -81,6 +82,7 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
     ...revertRows(revert),
     ...restoreRows(restore),
     ...transactionRows(transactions),
+    ...indexRows(indexBacklog),
     ...moreRows,
     ...warnings.map((warning) => ['warning', paint('yellow', warning)]),
   ]);
@@ -100,11 +102,19 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
     revert,
     restore,
     transactions,
+    indexBacklog,
   };
   return {
     json,
     lines: [...facts, ...troubles.map((trouble) => paint('red', trouble)), ...outages.map(({ text }) => text)],
   };
+}
+
+function indexRows(backlog: ClusterView['indexBacklog']): string[][] {
+  if (backlog === undefined) return [];
+  const records = pluralize(backlog.unsettledRecords, 'unsettled record');
+  const entries = pluralize(backlog.orphanedEntries, 'orphan');
+  return [['indexes', `${records}, ${entries}`]];
 }
 
 /** A cluster that has run no transaction across partitions gets no rows. */

@@ -20,7 +20,7 @@ export const du = defineCommand({
   example: 'du user:',
   details: [
     'The size is that of the live keys and values, without replicas or history. A Redis collection counts as one key',
-    'with all its pages. A token sees only its prefixes. --timeout applies to each page.',
+    "with all its pages. A bucket's indexes are one row. A token sees only its prefixes. --timeout applies to each page.",
   ],
   parse: ({ operands: [prefix], flags }) => ({
     prefix: prefix?.bytes,

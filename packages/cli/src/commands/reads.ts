@@ -16,6 +16,8 @@ import { bytesToJson, showBytes, showEntry } from '../text/show-bytes.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
 import { showValue, valueToJson } from '../text/show-value.ts';
+import type { ListedRange } from './without-index-keys.ts';
+import { withoutIndexKeys } from './without-index-keys.ts';
 
 const readFlags: readonly FlagSpec[] = [
   { name: '--level', value: 'LEVEL', summary: 'consistency level of this read: see "help level"' },
@@ -42,6 +44,7 @@ const rangeNotes = [
   'Keys are sorted bytewise and read in pages. Without --snapshot, concurrent writes may appear in',
   'later pages. --timeout applies to each page.',
 ];
+const listNotes = [...rangeNotes, 'The keys of indexes are omitted, unless PREFIX contains "#index#".'];
 
 const get = defineCommand({
   name: 'get',
@@ -113,7 +116,7 @@ const scan = defineCommand({
   arguments: [prefixArgument],
   flags: [...listFlags, { name: '--keys', summary: 'list only the keys, like the command "keys"' }],
   example: 'scan user: --limit 10',
-  details: ['Each line holds a key, a tab and the value.', ...rangeNotes],
+  details: ['Each line holds a key, a tab and the value.', ...listNotes],
   parse: (given) => parseListing(given.flags.has('--keys') ? 'keys' : 'scan', given),
   run: list,
 });
@@ -125,7 +128,7 @@ const keys = defineCommand({
   arguments: [prefixArgument],
   flags: listFlags,
   example: 'keys user:',
-  details: rangeNotes,
+  details: listNotes,
   parse: (given) => parseListing('keys', given),
   run: list,
 });
@@ -190,7 +193,7 @@ function parseRange({ operands: [prefix], flags }: Given) {
 
 interface Listing extends Consistency {
   readonly name: 'scan' | 'keys';
-  readonly range: ScanOptions & { readonly prefix: Uint8Array | undefined };
+  readonly range: ListedRange;
 }
 
 function parseListing(name: Listing['name'], given: Given): Listing {
@@ -202,10 +205,16 @@ function parseListing(name: Listing['name'], given: Given): Listing {
 
 async function list(listing: Listing, context: CommandContext): Promise<Report> {
   const { name, range } = listing;
-  const entries = context.client[name](await rangeOptions(listing, context));
+  const options = await rangeOptions(listing, context);
+  let skipped: Uint8Array | undefined;
+  const entries = withoutIndexKeys<Listed>(
+    (part) => context.client[name]({ ...options, ...part }),
+    range,
+    (root) => (skipped ??= root),
+  );
   async function* stream(): AsyncGenerator<Message> {
     let isEmpty = true;
-    for await (const entry of entries as AsyncIterable<Listed>) {
+    for await (const entry of entries) {
       const { key, version } = entry;
       isEmpty = false;
       // A listing can be long, so only one format is built.
@@ -213,7 +222,9 @@ async function list(listing: Listing, context: CommandContext): Promise<Report> 
         ? { json: { command: name, ...bytesToJson('key', key), ...valueToJson(entry), version } }
         : { lines: [name === 'keys' ? showBytes(key) : `${showBytes(key)}\t${showValue(entry)}`] };
     }
-    if (isEmpty) yield { warning: patternHint(name, range.prefix) };
+    if (skipped !== undefined)
+      yield { warning: `the keys of indexes are omitted; to list them, use a prefix such as '${showBytes(skipped)}'` };
+    else if (isEmpty) yield { warning: patternHint(name, range.prefix) };
   }
   return { stream: stream() };
 }

@@ -8,7 +8,7 @@ import { setTimeout } from 'node:timers/promises';
 import { ageOf, hasExpired, ttlAfter } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { fromBytes, SavedCollection, toBytes } from '@kvorum/redis/internal';
-import { pluralize } from '@kvorum/common/internal';
+import { isMaintainedEntry, pluralize } from '@kvorum/common/internal';
 import { BoundedWriter } from '../transfer/bounded-writer.ts';
 import { quote } from '../transfer/entry.ts';
 import type { Job } from './job.ts';
@@ -89,9 +89,12 @@ export class PlanWriter {
     const { key, saved } = write;
     // The confirmation of the preview may have taken longer than the TTL.
     if (hasExpired(saved?.ttlMs, this.#elapsedMs())) return { key, action: 'keep', reason: 'expired' };
-    if (!(await this.#write(write))) return { key, action: 'skip', reason: 'changed' };
-    this.#noteApplied(write);
-    return write;
+    if (await this.#write(write)) {
+      this.#noteApplied(write);
+      return write;
+    }
+    const isConflict = !isMaintainedEntry(this.#job.layout, toBytes(key));
+    return isConflict ? { key, action: 'skip', reason: 'changed' } : { key, action: 'keep', reason: 'equal' };
   }
 
   #elapsedMs(): number {

@@ -2,9 +2,10 @@
  * `restore --prefix`: reads a part of a backup, previews how the cluster differs from it, has that confirmed on a
  * terminal, and applies the plan of that preview. Unlike a whole restore, it ends no lease and resets no watch.
  */
+import { restoreMarksOf } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { shapeOf, toBytes } from '@kvorum/redis/internal';
-import { pluralize } from '@kvorum/common/internal';
+import { pluralize, supports } from '@kvorum/common/internal';
 import { explainFileError } from '../backup/file-error.ts';
 import type { Source } from '../backup/source.ts';
 import { withBackup } from '../backup/source.ts';
@@ -32,6 +33,8 @@ import { SavedPart } from './saved-part.ts';
 
 /** The most keys that a preview lists for each outcome. A dry run lists all, and skipped keys are always listed. */
 const SHOWN_KEYS_MAX = 20;
+const MARKS_NEED_FINALIZE =
+  'it has unsettled records of an index, which this cluster cannot mark; upgrade every member, then run "kvorum cluster finalize"';
 
 export async function restorePart(source: Source, options: PartOptions, context: CommandContext): Promise<Report> {
   const { input, output, signal } = context;
@@ -85,6 +88,8 @@ async function prepare(source: Source, options: PartOptions, part: SavedPart, co
       file = chosen;
       return part.load(read, progress, signal);
     });
+    if (part.hasMarks && !supports(layout, 'indexes'))
+      throw new KvorumError('unsupported-version', MARKS_NEED_FINALIZE);
     return { job: { options, backup, part, layout, target, progress } satisfies Job, file };
   } catch (error) {
     const name = file === '-' ? 'standard input' : file;
@@ -121,6 +126,7 @@ async function preview(job: Job, plan: Plan, context: CommandContext): Promise<C
 }
 
 async function apply(job: Job, plan: Plan, planned: Counts, context: CommandContext): Promise<Counts> {
+  const { client, timeoutMs, signal } = context;
   const done = planned.withoutWrites();
   const writer = new PlanWriter(job, (decision) => {
     done.add(decision);
@@ -128,6 +134,8 @@ async function apply(job: Job, plan: Plan, planned: Counts, context: CommandCont
   });
   try {
     await writer.apply(plan, planned.writes);
+    // A run without writes sets the marks too, because it may complete an interrupted one.
+    for await (const marks of job.part.marks()) await restoreMarksOf(client, marks, { timeoutMs, signal });
     return done;
   } catch (error) {
     const { mayHaveWritten } = writer;

@@ -4,10 +4,10 @@
  * The first pass over the backup checks it and notes the ids in the selected links, because pages may precede their
  * link. The second copies the keys and pages of its complete sections. Strings hold one byte per character.
  *
- * State, all in temporary files: the values, the sorted keys, and an index of the pages.
+ * State, all in temporary files: the values, the sorted keys, an index of the pages, and the marks of indexes.
  */
-import type { BackupEntry, BackupFacts } from '@kvorum/client/internal';
-import { openBackup, savedEntriesOf } from '@kvorum/client/internal';
+import type { BackupEntry, BackupFacts, SavedMarks } from '@kvorum/client/internal';
+import { openBackup, savedBlocksOf } from '@kvorum/client/internal';
 import { fnv1a } from '@kvorum/common';
 import { isHidden, linkOf, nameStartOf, pluralize } from '@kvorum/common/internal';
 import type { Entry, ReadSaved } from '@kvorum/redis/internal';
@@ -40,6 +40,9 @@ export class SavedPart {
   readonly #values = new ScratchFile();
   readonly #keys = new FileSorter();
   readonly #pages = new FileIndex();
+  /** Each entry is a block of marks: a unique number, and the marker with the records' keys. */
+  readonly #marks = new FileSorter();
+  #markBlocks = 0;
   /** A Bloom filter of the selected attachment ids. A false positive only copies pages that nothing reads. */
   readonly #idFilter = new Uint8Array(ID_FILTER_BYTES);
 
@@ -49,6 +52,10 @@ export class SavedPart {
 
   get keyCount(): number {
     return this.keysByDatabase.get(this.#options.database) ?? 0;
+  }
+
+  get hasMarks(): boolean {
+    return this.#markBlocks > 0;
   }
 
   /** Rejects unless the backup is intact. */
@@ -61,9 +68,13 @@ export class SavedPart {
     };
     const backup = await openBackup(read, signal, { onEntries, skipsMissing: true });
     let searched = 0;
-    for await (const entries of savedEntriesOf(backup)) {
-      await this.#copy(entries);
-      searched += entries.length;
+    for await (const block of savedBlocksOf(backup)) {
+      if (block.type === 'marks') {
+        await this.#copyMarks(block);
+        continue;
+      }
+      await this.#copy(block.entries);
+      searched += block.entries.length;
       progress.show(() => `searched ${searched} of the backup's ${pluralize(backup.keys, 'key')}`);
     }
     await this.#pages.seal((pages) => progress.step(() => `indexed ${pluralize(pages, 'page')}`));
@@ -76,6 +87,16 @@ export class SavedPart {
       for (const [key, saved] of entries) yield { key, saved: JSON.parse(saved) as SavedValue };
   }
 
+  /** Yields the marks of the selected indexes. */
+  async *marks(): AsyncGenerator<SavedMarks, void, undefined> {
+    for await (const entries of this.#marks.read()) {
+      for (const [, keys] of entries) {
+        const [marker, ...records] = (JSON.parse(keys) as string[]).map((key) => toBytes(key));
+        yield { marker: marker as Uint8Array, records };
+      }
+    }
+  }
+
   read({ position, length }: SavedValue): Buffer {
     return this.#values.read(position, length);
   }
@@ -86,7 +107,7 @@ export class SavedPart {
   };
 
   async close(): Promise<void> {
-    await Promise.all([this.#values.close(), this.#keys.close(), this.#pages.close()]);
+    await Promise.all([this.#values.close(), this.#keys.close(), this.#pages.close(), this.#marks.close()]);
   }
 
   #noteLinks(entries: readonly BackupEntry[]): void {
@@ -120,6 +141,16 @@ export class SavedPart {
     await this.#values.append(Buffer.concat(values));
     await this.#keys.add(keys);
     await this.#pages.add(pages);
+  }
+
+  /** An index outside the prefix needs no saved marks: the cluster marks the records that the restore writes. */
+  async #copyMarks({ marker, records }: SavedMarks): Promise<void> {
+    const isSelected = (key: Uint8Array): boolean => this.#databaseOf(key) === this.#options.database;
+    const selected = records.filter(isSelected);
+    if (!isSelected(marker) || selected.length === 0) return;
+    this.#markBlocks += 1;
+    const keys = [marker, ...selected].map((key) => fromBytes(key));
+    await this.#marks.add([[String(this.#markBlocks), JSON.stringify(keys)]]);
   }
 
   /** The key of a head or a page begins as the link to it does. */

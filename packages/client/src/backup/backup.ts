@@ -8,24 +8,28 @@ import type { Clock, GroupId, Layout } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import type { TokenSet } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
+import type { MarksBlock } from '../core/backup-blocks.ts';
 import { DURING_RESTORE } from '../core/backup-blocks.ts';
 import type { SavedSettings } from '../core/backup-settings.ts';
 import { hasLog } from '../core/data-path/admission.ts';
 import type { ClientCore } from '../core/index.ts';
 import type { RetryPolicy } from '../core/steps/retry.ts';
 import { backOff } from '../core/steps/retry.ts';
+import { submitting } from '../core/procedures/requests.ts';
 import { hasNoInstant } from '../core/procedures/snapshot.ts';
 import type { TokenReport } from '../cluster/access/access.ts';
 import type { BackupEntry } from './backup-file.ts';
 import { ALL_ATTACHMENTS_SAVED, ALL_GROUPS, encodeBlock } from './backup-file.ts';
 import type { BackupFacts, BackupKind } from './check-backup.ts';
-import { retryAsync, runProcedure, systemHost } from '../calls/boundary/bridge.ts';
+import { retryAsync, runProcedure, systemHost, toPromise } from '../calls/boundary/bridge.ts';
 import type { ExportSettings, Part } from './export-group.ts';
 import { exportGroup, exportRetries } from './export-group.ts';
 import { exportSnapshot } from './export-snapshot.ts';
 import type { ReadValue } from './missing-pages.ts';
 import { MissingPages } from './missing-pages.ts';
 import type { RestoreProbe } from './restore-probe.ts';
+import type { AskGroup } from './saved-marks.ts';
+import { listMarkedIndexes, readMarks } from './saved-marks.ts';
 import { beginSettingsSection } from './settings-section.ts';
 import { countUserKeys } from './key-counts.ts';
 import type { WaitNotices } from './wait-notices.ts';
@@ -156,6 +160,7 @@ export async function* backupOf(
     else obstacle = error;
   }
   const pages = new MissingPages();
+  if (totals === undefined) yield* marksBeforeExports(core, settings);
   totals ??= { groups: groups.length, ...(yield* groupSections(core, groups, settings, pages)) };
   // In a per-partition backup, a renamed collection's link and pages can be of different moments.
   const checkLinks = () => pages.areVoidInCluster(settings.readValue);
@@ -205,6 +210,16 @@ function snapshotSection(core: ClientCore, settings: SectionSettings): Blocks<Co
   return section(ALL_GROUPS, read, { ...usual, mayRetry }, settings);
 }
 
+/** A record that is older than the backup and has no mark yet has its entries in every later export. */
+async function* marksBeforeExports(core: ClientCore, settings: Settings): Blocks<void> {
+  const { signal, timeoutMs } = settings;
+  const ask: AskGroup = async (group, query) => {
+    const attempt = () => toPromise(submitting(core, query, { group }), signal, undefined, timeoutMs);
+    return (await retryAsync(retries(settings), attempt, signal)).reply;
+  };
+  for await (const block of readMarks(await listMarkedIndexes(core.layout, ask), ask)) yield encodeBlock(block);
+}
+
 /** Adds the saved entries to `pages`. */
 async function* groupSections(
   core: ClientCore,
@@ -235,7 +250,7 @@ async function* groupSections(
 /** Starts a new section for each attempt. Returns the counts of the complete one. */
 async function* section(
   group: GroupId,
-  read: (attempt: number) => AsyncIterable<Part>,
+  read: (attempt: number) => AsyncIterable<Part | MarksBlock>,
   policy: RetryPolicy,
   { signal, onProgress, notices, restoreProbe, elapsedMs }: SectionSettings,
 ): Blocks<Counts> {
@@ -250,6 +265,10 @@ async function* section(
       const delayMs = elapsedMs();
       for await (const part of restoreProbe.around(read(attempt))) {
         notices.onProgress();
+        if (part.type === 'marks') {
+          yield encodeBlock(part);
+          continue;
+        }
         revision = Math.max(revision, part.revision);
         if (part.type === 'entries') {
           const entries = part.entries.filter(isWorthSaving).map((entry) => withLongerTtl(entry, delayMs));

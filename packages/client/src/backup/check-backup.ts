@@ -1,7 +1,8 @@
 /** Reads a backup to its end, checks that it is intact, and says what it holds. Stateless. */
 import type { GroupId, Version } from '@kvorum/common';
 import type { Quota, TokenSet } from '@kvorum/common/internal';
-import { isHidden } from '@kvorum/common/internal';
+import { bucketPrefixOf, isHidden, isRecordOf } from '@kvorum/common/internal';
+import type { SavedMarks } from '../core/backup-blocks.ts';
 import { DURING_RESTORE, SALVAGED } from '../core/backup-blocks.ts';
 import type { SavedSettings } from '../core/backup-settings.ts';
 import { badRequest } from '../calls/options/arguments.ts';
@@ -29,6 +30,8 @@ export interface BackupFacts {
   readonly hasTtls?: true;
   /** Whether the backup has a hidden key. */
   readonly hasHiddenKeys?: true;
+  /** Present if the backup has the marks of an index. */
+  readonly hasMarks?: true;
   /** Present if the backup has the section `ALL_ATTACHMENTS_SAVED`. */
   readonly hasAllAttachments?: true;
   /** The keys whose pages the backup may have left out. Present if there is one. */
@@ -81,6 +84,7 @@ export async function checkBackup(
   let isSectionNew = false;
   let hasTtls = false;
   let hasHiddenKeys = false;
+  let hasMarks = false;
   let hasAllAttachments = false;
   const pages = new MissingPages();
   let ofAttempt = new MissingPages();
@@ -109,6 +113,10 @@ export async function checkBackup(
         hasHiddenKeys ||= block.entries.some(({ key }) => isHidden(key));
         onEntries?.(block.entries);
         if (!skipsMissing) for (const { key, value } of block.entries) ofAttempt.add(key, value);
+        break;
+      case 'marks':
+        if (!namesRecordsOfIndex(block)) refuse('a mark names no record of its index');
+        hasMarks = true;
         break;
       case 'group-end':
         if (ofSection !== block.keys) refuse(`a group has ${ofSection} keys, expected ${block.keys}`);
@@ -142,6 +150,7 @@ export async function checkBackup(
     sections,
     ...(hasTtls && { hasTtls }),
     ...(hasHiddenKeys && { hasHiddenKeys }),
+    ...(hasMarks && { hasMarks }),
     ...(hasAllAttachments && { hasAllAttachments }),
     ...(missing.length > 0 && { missing }),
     ...(isSalvaged && { isSalvaged }),
@@ -151,4 +160,9 @@ export async function checkBackup(
     ...(end.quotas && { quotas: end.quotas }),
     ...(settings && { settings }),
   };
+}
+
+function namesRecordsOfIndex({ marker, records }: SavedMarks): boolean {
+  const prefix = bucketPrefixOf(marker);
+  return prefix !== undefined && records.every((key) => isRecordOf(prefix, key));
 }

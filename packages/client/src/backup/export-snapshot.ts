@@ -1,12 +1,13 @@
 /**
- * Streams all keys of a new cluster snapshot, at the pace of the consumer. Large groups are read side by side, one page
- * of each at a time, so that their disks and round trips overlap.
+ * Streams all keys of a new cluster snapshot and then its marks, at the pace of the consumer. Large groups are read
+ * side by side, one page of each at a time, so that their disks and round trips overlap.
  *
  * Invariants: a group's pages come in key order, its hidden keys last; no read outlives the export.
  */
 import type { GroupId, KeyRange, ScanQuery } from '@kvorum/common';
 import { ANY_PAGE, NO_KEY, PAGE_KEYS_MAX } from '@kvorum/common';
 import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import type { MarksBlock } from '../core/backup-blocks.ts';
 import type { ClientCore } from '../core/index.ts';
 import { submitting } from '../core/procedures/requests.ts';
 import type { ClusterSnapshot, SnapshotOptions } from '../core/procedures/snapshot.ts';
@@ -18,6 +19,8 @@ import { onAbort, toPromise } from '../calls/boundary/bridge.ts';
 import { timeSlice } from '../calls/boundary/time-slices.ts';
 import type { BackupEntry } from './backup-file.ts';
 import type { ExportSettings, Part } from './export-group.ts';
+import type { AskGroup } from './saved-marks.ts';
+import { listMarkedIndexes, readMarks } from './saved-marks.ts';
 
 const CONCURRENT_GROUPS_MAX = 4;
 const VISIBLE_KEYS: KeyRange = { start: NO_KEY, end: undefined };
@@ -26,7 +29,7 @@ export async function* exportSnapshot(
   core: ClientCore,
   { clock, signal, timeoutMs, timings }: ExportSettings,
   backup: NonNullable<SnapshotOptions['backup']>,
-): AsyncGenerator<Part, void, undefined> {
+): AsyncGenerator<Part | MarksBlock, void, undefined> {
   // This read only finds the preferred coordinator. If it fails, opening the snapshot gives the better reason.
   const findLeader = submitting(core, ANY_PAGE, { group: COORDINATING_GROUP, hasOwnTimeout: true });
   await toPromise(findLeader, signal, undefined, Math.min(timeoutMs, timings.attemptTimeoutMs)).catch(() => undefined);
@@ -39,8 +42,14 @@ export async function* exportSnapshot(
     // A consumer that has gone never resumes this generator.
     snapshot.release();
   });
+  const ask: AskGroup = (group, query) =>
+    toPromise(snapshot.ask(group, query, query.type), reads.signal, undefined, timeoutMs);
   try {
+    const marked = listMarkedIndexes(core.layout, ask);
+    // It is awaited below, unless the keys fail first.
+    marked.catch(() => undefined);
     yield* readGroups(snapshot, timeoutMs, reads.signal);
+    yield* readMarks(await marked, ask);
   } finally {
     removeListener();
     reads.abort();

@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { throwIfAborted } from '../calls/boundary/bridge.ts';
 import { badRequest } from '../calls/options/arguments.ts';
-import type { BackupEntry } from './backup-file.ts';
+import type { Block } from './backup-file.ts';
 import { readBlocks } from './backup-file.ts';
 import type { BackupFacts, CheckOptions } from './check-backup.ts';
 import { checkBackup } from './check-backup.ts';
@@ -38,11 +38,13 @@ export async function openBackup(
   return { ...facts, digest: digest as string, read };
 }
 
-/** Reads the backup again, and yields the entries of its complete sections, a block at a time. */
-export async function* savedEntriesOf(backup: VerifiedBackup): AsyncGenerator<readonly BackupEntry[], void, undefined> {
+/** Reads the backup again, and yields the entries of its complete sections and its marks, a block at a time. */
+export async function* savedBlocksOf(
+  backup: VerifiedBackup,
+): AsyncGenerator<Extract<Block, { type: 'entries' | 'marks' }>, void, undefined> {
   let section = 0;
   for await (const block of readBlocks(backup.read())) {
     if (block.type === 'group') section += 1;
-    if (block.type === 'entries' && backup.sections.has(section)) yield block.entries;
+    if (block.type === 'marks' || (block.type === 'entries' && backup.sections.has(section))) yield block;
   }
 }

@@ -7,7 +7,6 @@
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 import type { ClusterContext } from '../cluster/status/survey.ts';
 import { statusAt } from '../cluster/status/survey.ts';
-import type { Part } from './export-group.ts';
 import { FIRST_GROUP } from '../cluster/restore-markers.ts';
 
 export class RestoreProbe {
@@ -23,7 +22,7 @@ export class RestoreProbe {
   }
 
   /** Passes an export on. Its instant lies between its start and its first part, so the probe asks at both. */
-  async *around(parts: AsyncIterable<Part>): AsyncGenerator<Part, void, undefined> {
+  async *around<Part>(parts: AsyncIterable<Part>): AsyncGenerator<Part, void, undefined> {
     await this.#probe();
     let second: Promise<void> | undefined;
     for await (const part of parts) {

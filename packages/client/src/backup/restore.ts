@@ -1,7 +1,8 @@
 /**
  * Writes a backup into an empty cluster, or completes an unfinished restore of the same backup.
  *
- * A new restore first fences every group. A key gets its TTL in the same command as its value.
+ * A new restore first fences every group. A key gets its TTL in the same command as its value. The marks of indexes
+ * are set after the keys that precede them in the backup, because a registered index marks every record that follows.
  *
  * Every write is conditional, so a rerun simply sends all keys again.
  */
@@ -13,12 +14,13 @@ import { badRequest } from '../calls/options/arguments.ts';
 import type { BackupEntry } from './backup-file.ts';
 import { isAmong } from './missing-pages.ts';
 import type { VerifiedBackup } from './open-backup.ts';
-import { savedEntriesOf } from './open-backup.ts';
+import { savedBlocksOf } from './open-backup.ts';
 import type { Execute } from '../calls/boundary/command-scope.ts';
 import type { MarkedGroups } from '../cluster/restore-markers.ts';
 import { FIRST_GROUP, RestoreMarkers } from '../cluster/restore-markers.ts';
 import type { RestoredTtls } from './restored-ttls.ts';
 import { hasExpired, ttlAfter, UNCHANGED_TTLS } from './restored-ttls.ts';
+import { restoreMarks } from './saved-marks.ts';
 import { countUserKeys } from './key-counts.ts';
 
 export interface RestoreTarget {
@@ -168,8 +170,9 @@ async function writeKeys(
     onPage(entries, expired);
   };
   let previous: Promise<void> = Promise.resolve();
-  for await (const entries of savedEntriesOf(backup)) {
-    const current = writePage(entries);
+  for await (const block of savedBlocksOf(backup)) {
+    const current =
+      block.type === 'entries' ? writePage(block.entries) : previous.then(() => restoreMarks(layout, execute, block));
     // It is awaited later, unless an earlier error ends the restore.
     current.catch(() => undefined);
     await previous;

@@ -4,6 +4,7 @@
 import type { Address } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
 import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import type { SavedMarks } from '../core/backup-blocks.ts';
 import { DEFAULT_SETTINGS } from '../core/backup-settings.ts';
 import { defaultClientTimings } from '../core/index.ts';
 import { asking } from '../core/procedures/requests.ts';
@@ -13,6 +14,7 @@ import { badRequest, checkFlag, checkSignal } from '../calls/options/arguments.t
 import type { BackupKind } from '../backup/check-backup.ts';
 import type { BackupOptions, RestoreOptions, TakeBackupOptions } from '../backup/backup.ts';
 import { backupOf, TAKEN_DURING_RESTORE, warningOf } from '../backup/backup.ts';
+import { restoreMarks } from '../backup/saved-marks.ts';
 import type { SettingsOutcome } from '../backup/saved-settings.ts';
 import { readClusterSettings, restoreClusterSettings } from '../backup/saved-settings.ts';
 import { retryAsync, toPromise } from '../calls/boundary/bridge.ts';
@@ -25,7 +27,7 @@ import type { ClientContext } from '../calls/context.ts';
 import { exportRetries } from '../backup/export-group.ts';
 import { finalizeUpgrade } from '../cluster/changes/finalize.ts';
 import type { CallOptions } from '../calls/key-value.ts';
-import { layoutWithLog } from '../calls/current-layout.ts';
+import { layoutWithLog, requireFeature } from '../calls/current-layout.ts';
 import { freeDeletedIfEmpty } from '../history/pages/free-deleted.ts';
 import { historyAdministration } from '../history/administer-history.ts';
 import { reportRestore } from '../backup/report-restore.ts';
@@ -54,6 +56,7 @@ import { wholeScope } from '../calls/client-scope.ts';
 import { asStored } from '../calls/boundary/large-redis-values.ts';
 
 const TOKEN_OPTIONS = { ...known.progress, tokens: true, onTokens: true, onKind: true } as const;
+const WITH_MARKS = 'a backup with unsettled records of an index';
 
 const doNothing = (): void => undefined;
 
@@ -148,6 +151,7 @@ export async function restore(
   const tokens = await retryAsync(exportRetries(settings), prepare, signal);
   core.goBeyond(backup.revision);
   if (backup.hasHiddenKeys === true) await layoutWithLog(context, 'a backup with hidden keys', { timeoutMs, signal });
+  if (backup.hasMarks === true) await requireFeature(context, 'indexes', WITH_MARKS, { timeoutMs, signal });
   const notes = await RestoreNotes.read(context, options);
   const quotas = wantsQuotas
     ? await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas ?? [], notes)
@@ -176,6 +180,13 @@ export async function restore(
   });
   reportRestore(backup, { expired, tokens: await tokens.finish(), quotas, settings: outcome }, options);
   return backup.keys;
+}
+
+/** Sets saved marks for a partial restore. */
+export async function setMarks(context: ClientContext, marks: SavedMarks, options: CallOptions): Promise<void> {
+  const layout = await requireFeature(context, 'indexes', WITH_MARKS, options);
+  const limits = { timeoutMs: context.timeoutOf(options), signal: options.signal };
+  await withCommands(context.core, limits, (execute) => restoreMarks(layout, execute, marks));
 }
 
 function wantsRestartedTtls(options: RestoreOptions): boolean {

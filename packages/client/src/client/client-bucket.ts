@@ -8,6 +8,7 @@ import type { BucketRevertOptions } from '../history/revert.ts';
 import { BUCKET_RULES } from '../history/revert.ts';
 import type {
   CallOptions,
+  CasResult,
   DeleteResult,
   Expectation,
   ExpiryOptions,
@@ -23,6 +24,7 @@ import type { Attempt } from '../records/transactions/attempt.ts';
 import type { UpdateQueue } from '../records/transactions/update-queue.ts';
 import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import type { MirrorOptions, Watch } from '../coordination/watch/watch.ts';
+import { withGivenValues } from '../keys/writes/idempotency-key.ts';
 import type { TouchResult, TtlResult } from '../keys/writes/key-expiry.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from '../keys/writes/prefix-deletion.ts';
 import { checkCounterExpiry, checkExpiry } from '../keys/writes/write-options.ts';
@@ -42,18 +44,24 @@ import type {
   BucketResult,
   BucketScanOptions,
   BucketWatchOptions,
+  PageOptions,
+  RecordPage,
   UpdateOptions,
 } from '../records/buckets/buckets.ts';
+import type { Condition } from '../records/buckets/conditions.ts';
+import { matchOf, readRecord, timeLeftOf } from '../records/buckets/conditions.ts';
 import type { Deletion } from '../records/buckets/deletion.ts';
 import { DELETE } from '../records/buckets/deletion.ts';
 import { InvalidValueError } from '../records/buckets/invalid-value-error.ts';
+import { PAGE_OPTIONS, readPage } from '../records/buckets/read-page.ts';
 import { afterWrite } from '../calls/boundary/after-write.ts';
 import { BucketIndexes, indexNamed, registerIndexes } from '../records/indexes/bucket-indexes.ts';
 import { isNestedIndexKey } from '../records/indexes/index-keys.ts';
 import { indexReads } from '../records/indexes/index-reads.ts';
 import type { IndexedBucket, ReindexOptions, ReindexResult, UniqueBucketIndex } from '../records/indexes/indexes.ts';
 import { KeySource } from '../records/indexes/key-source.ts';
-import { Reindex } from '../records/indexes/reindex.ts';
+import { reindex } from '../records/indexes/reindex.ts';
+import { deleteUnlistedEntries } from '../records/indexes/stale-entries.ts';
 import { refuseInAttempt, runAsAttempt } from '../calls/boundary/enclosing-attempts.ts';
 import { IndexedWrites } from '../records/transactions/indexed-writes.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
@@ -104,18 +112,18 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   async put(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
     refuseInAttempt(this.#scope.context);
     refuseUnknownOptions("a bucket's put", options, known.write);
-    const { bytes, validation } = this.#format.prepare(key, value);
-    if (validation !== undefined) await validation;
-    return this.#writes.put(this.#format.fullKey(key), bytes, this.#withDefaultTtl(options));
+    const { given, stored } = this.#format.prepare(key, value);
+    const bytes = stored instanceof Promise ? await stored : stored;
+    return this.#writes.put(this.#format.fullKey(key), bytes, this.#writeOptions(options, given));
   }
 
   async create(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
     refuseInAttempt(this.#scope.context);
     refuseUnknownOptions("a bucket's create", options, known.write);
-    const { bytes, validation } = this.#format.prepare(key, value);
-    if (validation !== undefined) await validation;
+    const { given, stored } = this.#format.prepare(key, value);
+    const bytes = stored instanceof Promise ? await stored : stored;
     const fullKey = this.#format.fullKey(key);
-    const result = await this.#writes.cas(fullKey, { expectedVersion: 0 }, bytes, this.#withDefaultTtl(options));
+    const result = await this.#writes.cas(fullKey, { expectedVersion: 0 }, bytes, this.#writeOptions(options, given));
     if (result.applied) return { version: result.version, served: result.served };
     throw new KvorumError('already-exists', 'the key exists, so nothing was written; use put or update to replace it');
   }
@@ -129,10 +137,14 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     refuseInAttempt(this.#scope.context);
     refuseUnknownOptions("a bucket's cas", options, known.write);
     const format = this.#format;
-    const { bytes, validation } = format.prepare(key, next);
+    const { given, stored } = format.prepare(key, next);
     const encoded = this.#encodeExpectation(key, expectation);
-    if (validation !== undefined) await validation;
-    const result = await this.#writes.cas(format.fullKey(key), encoded, bytes, this.#withDefaultTtl(options));
+    const bytes = stored instanceof Promise ? await stored : stored;
+    const condition = format.hasSchema ? conditionOf(encoded) : undefined;
+    const writeOptions = this.#writeOptions(options, given, condition);
+    const result = await (condition === undefined
+      ? this.#writes.cas(format.fullKey(key), encoded, bytes, writeOptions)
+      : this.#casAfterRead(key, encoded, condition, bytes, writeOptions));
     if (result.applied) return result;
     const { version, served } = result;
     const value = storedValueOf(result);
@@ -164,12 +176,11 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
             tx.in(this).delete(key);
             return undefined;
           }
-          const value = format.encode(key, next);
-          // Validates the value as a reader will see it, which also yields the schema's output.
-          const output = await format.decode(key, value);
+          const attempt = tx as Attempt<unknown>;
+          const { stored, output } = await format.prepareAsRead(key, next, attempt.strippedFrom(fullKey));
           const expiry = keeps && found !== undefined ? { keepTtl: true } : { ttlMs, lease };
-          (tx as Attempt<unknown>).putEncoded(this, key, value, expiry);
-          return output.value;
+          attempt.putEncoded(this, key, stored, expiry);
+          return output;
         },
         { ...callOptions, attempts, ...guarded },
       ),
@@ -227,6 +238,20 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     }
   }
 
+  async page(options: BucketRangeOptions & PageOptions = {}): Promise<RecordPage<Output>> {
+    refuseUnknownOptions("a bucket's page", options, { ...known.range, ...PAGE_OPTIONS });
+    const { prefix, from, to } = this.#rangeOf({ ...options, cursor: undefined });
+    const scan = (cursor: string | undefined, limit: number) => this.scan({ ...options, cursor, limit });
+    const title = `the bucket ${JSON.stringify(this.name)}`;
+    const paged = {
+      title,
+      query: [this.#format.prefix, prefix, from, to],
+      scan,
+      positionOf: ({ key }: BucketResult<Output>) => key,
+    };
+    return readPage(this.#scope.context, paged, options);
+  }
+
   async *keys(options: BucketScanOptions = {}): AsyncGenerator<Omit<BucketResult<Output>, 'value'>, void, undefined> {
     refuseUnknownOptions("a bucket's keys", options, known.scan);
     for await (const { keyText, version, served } of this.#client.keys(this.#rangeOf(options)))
@@ -260,7 +285,11 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     const indexes = this.#indexes;
     if (indexes === undefined) return result;
     const progress = 'the records were deleted, and a repeat or reindex() deletes their index entries';
-    await afterWrite(progress, async () => (await this.#repairOf(indexes, options)).sweep());
+    const { signal, timeoutMs, onServed } = options;
+    await afterWrite(progress, async () => {
+      const source = await KeySource.open(this.#scope.context, { signal, timeoutMs, onServed });
+      await Promise.all(indexes.all.map((index) => deleteUnlistedEntries(source, index)));
+    });
     return result;
   }
 
@@ -270,13 +299,10 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
 
   async reindex(options: ReindexOptions = {}): Promise<ReindexResult> {
     refuseInAttempt(this.#scope.context);
-    refuseUnknownOptions('reindex', options, { drop: true, ...known.call });
-    const { drop = [] } = checkOptions(options);
-    if (!Array.isArray(drop) || !Array.from(drop).every((name) => typeof name === 'string'))
-      throw badArgument('drop must be an array of the names of indexes', drop);
+    refuseUnknownOptions('reindex', options, { drop: true, onProgress: true, ...known.call });
     if (this.#indexes === undefined)
       throw badRequest('the bucket has no option indexes; declare them, or give indexes: {} if none remains');
-    return (await this.#repairOf(this.#indexes, options)).run(drop);
+    return reindex(this.#scope.context, this.#indexes, options);
   }
 
   watch(options: BucketWatchOptions = {}): Watch<BucketEvent<Output>> {
@@ -291,14 +317,29 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     return this.#indexed ?? this.#client;
   }
 
-  async #repairOf(indexes: BucketIndexes, { signal, timeoutMs, onServed }: CallOptions): Promise<Reindex> {
-    const options = { signal, timeoutMs, onServed };
-    const source = await KeySource.open(this.#scope.context, options);
-    return new Reindex(source, indexes, (body) => this.#client.transaction(body, options));
-  }
-
   async #resultOf(key: string, found: GetResult | undefined): Promise<BucketResult<Output> | undefined> {
     return found && { ...(await this.#format.entryOf(key, found)), served: found.served };
+  }
+
+  async #casAfterRead(
+    key: string,
+    expectation: Expectation,
+    condition: Condition,
+    next: Uint8Array,
+    options: WriteOptions,
+  ): Promise<CasResult> {
+    const { context } = this.#scope;
+    const fullKey = this.#format.fullKey(key);
+    const leftMs = timeLeftOf(context, options);
+    const match = await matchOf(this.#format, key, condition, await readRecord(context, fullKey, options));
+    const required = match && condition instanceof Uint8Array ? { ...expectation, expected: match.bytes } : expectation;
+    const bytes = (await match?.keepStripped(next)) ?? next;
+    return this.#writes.cas(fullKey, required, bytes, { ...options, timeoutMs: leftMs() });
+  }
+
+  #writeOptions(options: WriteOptions, given: Uint8Array, condition?: Condition): WriteOptions {
+    const checks = condition instanceof Uint8Array ? [condition] : [];
+    return withGivenValues(this.#withDefaultTtl(options), { checks, operations: [given] });
   }
 
   #withDefaultTtl<Options extends ExpiryOptions>(options: Options): Options {
@@ -340,6 +381,12 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
       cursor: full(cursor, 'cursor'),
     };
   }
+}
+
+/** Returns `undefined` unless the expectation names a record that exists. */
+function conditionOf(expectation: Expectation): Condition | undefined {
+  const { expected, expectedVersion } = Object(expectation) as { expected?: Uint8Array; expectedVersion?: Version };
+  return expected ?? (expectedVersion === 0 ? undefined : expectedVersion);
 }
 
 function returnedNothing(): KvorumError {

@@ -4,6 +4,7 @@
 import type { Address, Dialer, GroupId, KvorumError } from '@kvorum/common';
 import { toClientName } from '@kvorum/common/internal';
 import { KeepAlive } from '../adapters/keep-alive.ts';
+import type { SavedMarks } from '../core/backup-blocks.ts';
 import type { Seen } from '../core/index.ts';
 import type { BackupRecordUpdate } from '../backup/backup-record.ts';
 import type { ClientTimings } from '../core/index.ts';
@@ -147,6 +148,11 @@ export function scrubNodesOf(client: Client, request: ScrubRequest, options: Cal
 /** Updates the cluster's backup record. Resolves with the error if that fails. */
 export function recordBackup(client: Client, update: BackupRecordUpdate): Promise<KvorumError | undefined> {
   return (client as NetworkClient).recordBackup(update);
+}
+
+/** Registers an index of a backup, and marks its unsettled records again. */
+export function restoreMarksOf(client: Client, marks: SavedMarks, options: CallOptions): Promise<void> {
+  return (client as NetworkClient).restoreMarks(marks, options);
 }
 
 const NAME_VARIABLE = 'KVORUM_CLIENT_NAME';

@@ -6,10 +6,11 @@
  * `#wholeCluster`.
  */
 import type { Address, BasicCommand, GroupId, KvorumError, Layout, NodeId, Version } from '@kvorum/common';
+import type { SavedMarks } from '../core/backup-blocks.ts';
 import type { ConnectionEvent, Seen } from '../core/index.ts';
 import type { Tokens } from '../cluster/access/access.ts';
 import { tokenManagement } from '../cluster/access/token-management.ts';
-import { backUp, clusterCalls, clusterContext, inspect, restore, verify } from './administration.ts';
+import { backUp, clusterCalls, clusterContext, inspect, restore, setMarks, verify } from './administration.ts';
 import { badArgument, checkFlag } from '../calls/options/arguments.ts';
 import type { BackupOptions, RestoreOptions, TakeBackupOptions } from '../backup/backup.ts';
 import type { BackupRecordUpdate } from '../backup/backup-record.ts';
@@ -442,6 +443,10 @@ export class NetworkClient implements Client {
 
   recordBackup(update: BackupRecordUpdate): Promise<KvorumError | undefined> {
     return updateBackupRecord(this.#wholeCluster, update);
+  }
+
+  restoreMarks(marks: SavedMarks, options: CallOptions): Promise<void> {
+    return setMarks(this.#wholeCluster, marks, options);
   }
 
   accessToken(): string | undefined {

@@ -11,11 +11,16 @@
  * still look complete. Format 4 adds one with the quotas, which the tokens may follow.
  * Format 5 adds one with the groups that a salvage has lost, so that no older client takes the file for a whole backup.
  *
+ * Format 6 adds blocks with the marks of an index, which name its unsettled records. An older client would restore an
+ * index that misses those records. A backup without a mark has no such block. The blocks belong to no section, and
+ * all of them count. They follow the keys, except in a per-partition backup and after an abandoned attempt.
+ *
  * The later formats have these fields:
  * - Format 2: each key ends with its remaining milliseconds, or 0 for none.
  * - Format 3: the tokens and the two lists of fingerprints follow the totals, as in the server's token table.
  * - Format 4: the quotas follow the totals, as in the layout.
  * - Format 5: the ids of the lost groups follow the totals. Then come a flag for quotas, and any quotas and tokens.
+ * - Format 6: the index's marker key, and a list of the records' keys.
  *
  * Sections without an end, which older readers skip, carry further facts. Their group ids are:
  * - 65535, empty and before the trailer: the backup has the attachments of every link that had any. A link without a
@@ -46,6 +51,7 @@ export type Block =
   /** Starts a section, of one group or of `ALL_GROUPS`. */
   | { readonly type: 'group'; readonly group: GroupId }
   | { readonly type: 'entries'; readonly entries: readonly BackupEntry[] }
+  | MarksBlock
   /** Completes the section. The revision is the highest of its groups. */
   | { readonly type: 'group-end'; readonly revision: Version; readonly keys: number }
   | {
@@ -59,6 +65,17 @@ export type Block =
     };
 
 export type BackupEntry = PageEntry & { readonly value: Uint8Array };
+
+/** Some of the unsettled records of one index. */
+export interface SavedMarks {
+  readonly marker: Uint8Array;
+  /** The stored keys of the records, at most `PAGE_KEYS_MAX`. A key may be repeated, or name no saved record. */
+  readonly records: readonly Uint8Array[];
+}
+
+export interface MarksBlock extends SavedMarks {
+  readonly type: 'marks';
+}
 
 /** Marks a section that covers all groups. No data group has this id. */
 export const ALL_GROUPS: GroupId = 0;
@@ -81,6 +98,7 @@ const TTL_FORMAT = 2;
 const TOKENS_FORMAT = 3;
 const QUOTAS_FORMAT = 4;
 const LOST_GROUPS_FORMAT = 5;
+const MARKS_FORMAT = 6;
 const kinds = ['begin', 'group', 'entries', 'group-end', 'end'] as const;
 export const HEAD_BYTES = 8;
 /** The first block's head, its kind, and `MAGIC` with its length. */
@@ -92,24 +110,25 @@ export function startsAsBackup(bytes: Uint8Array): boolean {
 
 export function encodeBlock(block: Block): Uint8Array {
   const writer = new Writer();
-  if (block.type === 'entries' && block.entries.some(({ expiresInMs }) => expiresInMs !== undefined))
+  if (block.type === 'marks') writeMarks(writeSignature(writer, MARKS_FORMAT), block);
+  else if (block.type === 'entries' && block.entries.some(({ expiresInMs }) => expiresInMs !== undefined))
     writeEntriesWithTtls(writer, block.entries);
   else if (block.type === 'end' && block.lostGroups !== undefined) {
-    writeMark(writer, LOST_GROUPS_FORMAT).uint(block.groups).uint(block.keys);
+    writeSignature(writer, LOST_GROUPS_FORMAT).uint(block.groups).uint(block.keys);
     writer.list(block.lostGroups, (w, group) => w.uint(group)).bool(block.quotas !== undefined);
     if (block.quotas !== undefined) writeQuotas(writer, block.quotas);
     if (block.tokens !== undefined) writeTokenSet(writer, block.tokens);
   } else if (block.type === 'end' && block.quotas !== undefined) {
-    writeQuotas(writeMark(writer, QUOTAS_FORMAT).uint(block.groups).uint(block.keys), block.quotas);
+    writeQuotas(writeSignature(writer, QUOTAS_FORMAT).uint(block.groups).uint(block.keys), block.quotas);
     if (block.tokens !== undefined) writeTokenSet(writer, block.tokens);
   } else if (block.type === 'end' && block.tokens !== undefined)
-    writeTokenSet(writeMark(writer, TOKENS_FORMAT).uint(block.groups).uint(block.keys), block.tokens);
+    writeTokenSet(writeSignature(writer, TOKENS_FORMAT).uint(block.groups).uint(block.keys), block.tokens);
   else writeBlock(writer, block);
   const body = writer.finish();
   return new Writer().u32(body.length).u32(crc32(body)).raw(body).finish();
 }
 
-function writeBlock(writer: Writer, block: Block): void {
+function writeBlock(writer: Writer, block: Exclude<Block, MarksBlock>): void {
   writer.u8(kinds.indexOf(block.type));
   switch (block.type) {
     case 'begin':
@@ -130,7 +149,7 @@ function writeBlock(writer: Writer, block: Block): void {
   }
 }
 
-function writeMark(writer: Writer, format: number): Writer {
+function writeSignature(writer: Writer, format: number): Writer {
   return writer.u8(kinds.indexOf('begin')).text(MAGIC).uint(format);
 }
 
@@ -140,7 +159,7 @@ function writeEntry(writer: Writer, { key, version, value }: BackupEntry): void 
 
 /** A TTL of 0 stands for none: a backup leaves out the keys that are due. */
 function writeEntriesWithTtls(writer: Writer, entries: readonly BackupEntry[]): void {
-  writeMark(writer, TTL_FORMAT).list(entries, (w, entry) => {
+  writeSignature(writer, TTL_FORMAT).list(entries, (w, entry) => {
     writeEntry(w, entry);
     w.uint(entry.expiresInMs ?? 0);
   });
@@ -154,6 +173,15 @@ function readEntryWithTtl(reader: Reader): BackupEntry {
   const entry = readEntry(reader);
   const expiresInMs = reader.uint();
   return expiresInMs === 0 ? entry : { ...entry, expiresInMs };
+}
+
+function writeMarks(writer: Writer, { marker, records }: SavedMarks): void {
+  writer.bytes(marker).list(records, (w, key) => w.bytes(key));
+}
+
+function readMarks(reader: Reader): Block {
+  const readKey = (): Uint8Array => reader.bytes(FRAME_BYTES_MAX);
+  return { type: 'marks', marker: readKey(), records: reader.list(PAGE_KEYS_MAX, readKey) };
 }
 
 function readPartialEnd(reader: Reader): Block {
@@ -181,8 +209,9 @@ export function readBlock(reader: Reader): Block {
         return reader.remaining === 0 ? end : { ...end, tokens: readTokenSet(reader) };
       }
       if (format === LOST_GROUPS_FORMAT) return readPartialEnd(reader);
+      if (format === MARKS_FORMAT) return readMarks(reader);
       if (format !== HEADER_FORMAT) {
-        const message = `the backup has format ${format}; this version of Kvorum reads formats ${HEADER_FORMAT} to ${LOST_GROUPS_FORMAT}`;
+        const message = `the backup has format ${format}; this version of Kvorum reads formats ${HEADER_FORMAT} to ${MARKS_FORMAT}`;
         throw new KvorumError('unsupported-version', message);
       }
       return { type, clusterId: reader.text(64), madeMs: reader.uint() };

@@ -26,7 +26,7 @@ import type { ClientPorts } from './routing/client-ports.ts';
 import type { ConnectionEvent } from './routing/link-pool.ts';
 import { Routes } from './routing/routes.ts';
 import { Stopwatch } from './state/stopwatch.ts';
-import { PageBacklog } from './routing/page-backlog.ts';
+import { isPage, PageBacklog } from './routing/page-backlog.ts';
 import { Streams } from './routing/streams.ts';
 import type { Block, Call, Done, Operation, Task } from './state/task.ts';
 import { groupOf, groupsOf, isUnderWay, openOf, operationOf, reservationOf } from './state/task.ts';
@@ -138,7 +138,7 @@ export class ClientCore {
    */
   submit(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, group: GroupId = 0): Call {
     const weight = isQuery(operation) ? getBytes(operation.key) : commandBytes(operation);
-    const stallMsMax = operation.type === 'scan' || operation.type === 'usage' ? timeoutMs : 0;
+    const stallMsMax = isPage(operation.type) ? timeoutMs : 0;
     const call: Call = { operation, group, weight, done, task: undefined, sequence: 0, stallMsMax };
     const { layout } = this;
     // Overload must not cost the client its leases.

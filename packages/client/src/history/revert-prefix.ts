@@ -5,7 +5,7 @@
  * 2. It reads each group's changes after that time, in several passes if the keys outgrow its memory. A key's first
  *    change gives the state to restore. If that change lacks its previous value, the change before it gives the state.
  * 3. It passes over the keys that are in the wanted state, so a repeat is safe. It skips those that changed after the
- *    plan.
+ *    plan, and reports them unless they are index entries.
  * 4. It commits transactions that check each key's version, and repeats a transaction without the keys whose checks
  *    failed. It uses a large transaction only if that makes the revert atomic. Then it ends the holds.
  *
@@ -13,7 +13,7 @@
  * that may have written keys leaves its holds in place when it fails, unless it can never continue.
  */
 import { keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
-import { HISTORY_HOLD_MS, isSpaceRefusal } from '@kvorum/common/internal';
+import { HISTORY_HOLD_MS, isMaintainedEntry, isSpaceRefusal } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../core/steps/errors.ts';
 import { badArgument, badRequest, checkFlag, rangeBytes } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
@@ -214,6 +214,8 @@ class PrefixRevert {
   }
 
   async #report(outcome: Write | Skip): Promise<void> {
+    const hasChanged = 'reason' in outcome && outcome.reason === 'changed';
+    if (hasChanged && isMaintainedEntry(this.#context.core.layout, outcome.key)) return;
     const [value, reason] = 'reason' in outcome ? [undefined, outcome.reason] : [outcome.target.value, undefined];
     const action = reason !== undefined ? 'skip' : value === undefined ? 'delete' : 'restore';
     const current = this.#options.dryRun === true && 'present' in outcome ? outcome.present : undefined;

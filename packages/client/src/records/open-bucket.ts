@@ -7,8 +7,8 @@ import type { IndexDefinitions, IndexedBucket } from './indexes/indexes.ts';
 /** The part of {@link Client} that opens buckets. */
 export interface Buckets {
   /**
-   * Returns a typed view of the keys under `name/` that maintains indexes. It sends nothing. Every program that writes
-   * the bucket must declare the same indexes.
+   * Returns a typed view of the keys under `name/` that maintains indexes. It sends nothing. Look-ups also find the
+   * records of writers that do not declare an index, but only a writer that declares it is refused a duplicate.
    *
    * @throws `bad-request` for an invalid name or option.
    * @example
@@ -17,23 +17,43 @@ export interface Buckets {
    * const ada = await users.index('email').get('ada@example.com');
    * ```
    */
-  bucket<Output, Input, Indexes extends IndexDefinitions<Output> = IndexDefinitions<Output>>(
+  bucket<Output, Input, Indexes extends IndexDefinitions<Output>>(
     name: string,
     options: SchemaBucketOptions<Output, Input> & { readonly indexes: Indexes },
   ): IndexedBucket<Output, Input, Indexes>;
   /**
-   * Returns a view with indexes and without a schema. With an explicit `Value`, TypeScript does not infer the indexes;
-   * give the codec a type instead, as in `json<User>()`.
+   * Returns a view with a schema, and with indexes whose names and kinds the compiler does not check.
+   *
+   * @deprecated TypeScript infers nothing beside type arguments. Omit them: the schema gives the types.
+   * @throws `bad-request` for an invalid name or option.
+   */
+  bucket<Output, Input>(
+    name: string,
+    options: SchemaBucketOptions<Output, Input> & { readonly indexes: IndexDefinitions<Output> },
+  ): IndexedBucket<Output, Input>;
+  /**
+   * Returns a view with indexes and without a schema. The codec gives the type of the values, as in `json<User>()`.
    *
    * @throws `bad-request` for an invalid name or option.
    */
-  bucket<Value = unknown, Indexes extends IndexDefinitions<Value> = IndexDefinitions<Value>>(
+  bucket<Value, Indexes extends IndexDefinitions<Value>>(
     name: string,
     options: BucketOptions<Value> & {
       readonly schema?: undefined;
       readonly indexes: Indexes & IndexDefinitions<Value>;
     },
   ): IndexedBucket<Value, Value, Indexes>;
+  /**
+   * Returns a view with indexes whose names and kinds the compiler does not check.
+   *
+   * @deprecated TypeScript infers nothing beside a type argument. Replace `bucket<User>(name, { indexes })` with
+   *   `bucket(name, { codec: json<User>(), indexes })`.
+   * @throws `bad-request` for an invalid name or option.
+   */
+  bucket<Value>(
+    name: string,
+    options: BucketOptions<Value> & { readonly schema?: undefined; readonly indexes: IndexDefinitions<Value> },
+  ): IndexedBucket<Value, Value>;
   /**
    * Returns a typed view of the keys under `name/`. It sends nothing: a bucket exists only in the client.
    *

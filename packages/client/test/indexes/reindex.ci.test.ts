@@ -14,6 +14,13 @@ async function existing(name: string, records: Record<string, object>) {
   return client.bucket(name, { schema, indexes });
 }
 
+/** Returns a function that lists the requests that the client has submitted since. */
+function recordRequests() {
+  const submit = vi.spyOn(client.context().core, 'submit');
+  onTestFinished(() => submit.mockRestore());
+  return () => submit.mock.calls.map(([operation]) => operation);
+}
+
 describe('an index that is not built', () => {
   it('refuses look-ups, takes writes, and keeps its values unique', async () => {
     const users = await existing('new', { ada: { email: 'a', team: 'x' } });
@@ -55,7 +62,9 @@ describe('reindex', () => {
     await existing('bypassed', { changed: { email: 'deleted' }, added: { email: 'added' } });
     await client.delete('bypassed/deleted');
     await client.persist('bypassed/persisted');
-    expect(await users.reindex()).toEqual({ records: 3, written: 3, deleted: 2, dropped: [] });
+    // The servers delete the entry of the deleted record.
+    await expect.poll(() => entriesOf(client, 'bypassed')).toHaveLength(2);
+    expect(await users.reindex()).toEqual({ records: 3, written: 3, deleted: 1, dropped: [] });
     expect(await keysOf(users.index('email').scan())).toEqual(['added', 'changed', 'persisted']);
     for (const key of await entriesOf(client, 'bypassed')) expect((await client.ttl(key))?.expiresInMs).toBeUndefined();
   });
@@ -65,11 +74,11 @@ describe('reindex', () => {
     const users = await existing('cheap', records);
     await users.reindex();
     await existing('cheap', { late: { email: 'late' } });
-    const get = vi.spyOn(KeySource.prototype, 'get');
-    onTestFinished(() => get.mockRestore());
+    const sent = recordRequests();
     expect(await users.reindex()).toMatchObject({ records: 21, written: 1 });
-    const entries = get.mock.calls.map(([key]) => key).filter((key) => key.includes(',s'));
-    expect(entries).toEqual(['cheap#index#uemail,slate,']);
+    const read = sent().filter(({ type, key }) => type === 'get' && !Buffer.from(key).toString().endsWith('late'));
+    const keys = read.map(({ key }) => Buffer.from(key).toString());
+    expect(keys.filter((key) => !/#index#(uemail,|nteam,|uemail,slate,)$/.test(key))).toEqual([]);
   });
 
   it('repairs a TTL when nothing else differs', async () => {
@@ -148,7 +157,7 @@ describe('clear', () => {
     const onProgress = (deleted: number) => void (deleted === 3 && (written = users.put('a', { email: 'b' })));
     expect(await users.clear({ onProgress })).toEqual({ deleted: 3 });
     await written;
-    expect(await entriesOf(client, 'cleared')).toEqual(['cleared#index#uemail,sb,']);
+    await expect.poll(() => entriesOf(client, 'cleared')).toEqual(['cleared#index#uemail,sb,']);
     expect((await users.index('email').get('b'))?.key).toBe('a');
   });
 });

@@ -1,4 +1,3 @@
-import type { Client } from '../../src/index.ts';
 import { z } from 'zod';
 import { collect } from '../shared-cluster.ts';
 
@@ -13,11 +12,7 @@ export async function keysOf(records: AsyncIterable<{ key: string }> | Promise<{
   return (records instanceof Promise ? await records : await collect(records)).map(({ key }) => key);
 }
 
-/** The stored keys of a bucket's entries, without markers and stamps. */
-export async function entriesOf(client: Pick<Client, 'keys'>, bucket: string): Promise<string[]> {
-  const keys = (await collect(client.keys({ prefix: `${bucket}#index#` }))).map(({ keyText }) => keyText);
-  return keys.filter((key) => /#index#[nu][^,]*,./.test(key));
-}
+export { entriesOf } from '@kvorum/test-support/indexes';
 
 /** The documented order of indexed values. */
 export function compareValues(a: unknown, b: unknown): number {

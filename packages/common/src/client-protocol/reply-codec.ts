@@ -57,6 +57,9 @@ const replyKinds = [
   'usage',
   'quota-use',
   'ttl-count-page',
+  'index-marks',
+  'index-entries',
+  'index-list',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {

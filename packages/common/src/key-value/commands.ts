@@ -27,6 +27,8 @@ import type { HistoryHoldCommand, HistoryPolicyResult, HistorySetCommand } from 
 import { historyHoldCommand, historyPolicyResult, historySetCommand } from './history.ts';
 import type { IdempotentCommand } from './idempotency.ts';
 import { idempotentCommand } from './idempotency.ts';
+import type { IndexCommand, IndexRegistered } from './index-registration.ts';
+import { indexCommands, indexRegisteredResult } from './index-registration.ts';
 import type { LeaseCommand, LeaseResult } from './leases.ts';
 import { leaseCommands, leaseResults } from './leases.ts';
 import type { AcquiredResult, ClaimResult, LockCommand } from './locks.ts';
@@ -59,7 +61,8 @@ export type Command =
   | HistoryHoldCommand
   | PurgeCommand
   | RecordBackupCommand
-  | ReserveCommand;
+  | ReserveCommand
+  | IndexCommand;
 
 export const commands: CommandDefinitions<Command> = {
   ...basicCommands,
@@ -76,6 +79,7 @@ export const commands: CommandDefinitions<Command> = {
   purge: purgeCommand,
   'record-backup': recordBackupCommand,
   reserve: reserveCommand,
+  ...indexCommands,
 };
 
 export type CommandResult =
@@ -91,7 +95,8 @@ export type CommandResult =
   | Verdict
   | Settled
   | HistoryPolicyResult
-  | Reserved;
+  | Reserved
+  | IndexRegistered;
 
 const results: ResultDefinitions<CommandResult> = {
   ...basicResults,
@@ -104,6 +109,7 @@ const results: ResultDefinitions<CommandResult> = {
   ...twoPhaseResults,
   'history-policy': historyPolicyResult,
   reserved: reservedResult,
+  'index-registered': indexRegisteredResult,
 };
 
 const commandsByTag = byTag(commands);

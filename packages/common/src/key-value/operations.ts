@@ -20,6 +20,8 @@
  * - From cluster version 8 (protocol 17), a step can have the expiry `past-deadline` or `unix-deadline`, and a `record`
  *   answer can have a Unix time. Adding 4 in place of 2 to the boolean of a `history` query's position also asks for
  *   deadlines. The page then ends with the group's log time and the two deadlines of each change.
+ * - Also from version 8, a `put` step that covers indexes, and a `put` or `delete` step of a covered entry, have tags
+ *   of their own. The list of covers follows the expiry.
  */
 import { basicCommands } from './basic-commands.ts';
 import type { Command } from './commands.ts';

@@ -12,6 +12,8 @@ import type { GetQuery, ValueAnswer } from './get.ts';
 import { getQuery, valueAnswer } from './get.ts';
 import type { HistoryAnswer, HistoryQuery } from './history.ts';
 import { historyAnswer, historyQuery } from './history.ts';
+import type { IndexAnswer, IndexQuery } from './index-queries.ts';
+import { indexAnswers, indexQueries } from './index-queries.ts';
 import type { LockListAnswer, LockListQuery } from './lock-list.ts';
 import { lockListAnswer, lockListQuery } from './lock-list.ts';
 import type { LockStateAnswer, LockStateQuery } from './locks.ts';
@@ -38,7 +40,8 @@ export type Query =
   | HistoryQuery
   | RecordQuery
   | UsageQuery
-  | QuotaUseQuery;
+  | QuotaUseQuery
+  | IndexQuery;
 
 /** The answer to a get or a scan. */
 export type BasicAnswer = ValueAnswer | ({ readonly type: 'page' } & Page);
@@ -52,7 +55,8 @@ export type Answer =
   | HistoryAnswer
   | RecordAnswer
   | UsageAnswer
-  | QuotaUseAnswer;
+  | QuotaUseAnswer
+  | IndexAnswer;
 
 export const queries: { readonly [Each in Query as Each['type']]: Definition<Each> } = {
   get: getQuery,
@@ -65,6 +69,7 @@ export const queries: { readonly [Each in Query as Each['type']]: Definition<Eac
   record: recordQuery,
   usage: usageQuery,
   'quota-use': quotaUseQuery,
+  ...indexQueries,
 };
 
 const answers: { readonly [Each in Answer as Each['type']]: AnswerDefinition<Each> } = {
@@ -78,6 +83,7 @@ const answers: { readonly [Each in Answer as Each['type']]: AnswerDefinition<Eac
   record: recordAnswer,
   usage: usageAnswer,
   'quota-use': quotaUseAnswer,
+  ...indexAnswers,
 };
 
 const queriesByTag = byTag(queries);

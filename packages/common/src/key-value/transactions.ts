@@ -23,6 +23,22 @@ import { expiryProblem, readExpiry, writeExpiry } from './expiry.ts';
 import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from '../encoding/fields.ts';
 import type { ValueAnswer } from './get.ts';
 import { valueAnswer } from './get.ts';
+import { scopeOfIndex } from './index-registration.ts';
+import type { Coverage, IndexCheck, IndexOperation } from './index-steps.ts';
+import {
+  coverageBytes,
+  coverageProblem,
+  indexCheckTypes,
+  indexOperationTypes,
+  indexStepBytes,
+  indexStepProblem,
+  isIndexStep,
+  readCoverage,
+  readIndexCheck,
+  readIndexOperation,
+  writeCoverage,
+  writeIndexStep,
+} from './index-steps.ts';
 import { isHidden } from '../keys/hidden-keys.ts';
 import type { Version } from '../keys/records.ts';
 
@@ -33,12 +49,24 @@ export type TransactionCheck =
   | { readonly type: 'exists'; readonly key: Uint8Array }
   | { readonly type: 'value'; readonly key: Uint8Array; readonly value: Uint8Array }
   /** The claim with this fencing token holds the lock named `key`. Otherwise the command fails with `lock-lost`. */
-  | { readonly type: 'lock'; readonly key: Uint8Array; readonly token: Version };
+  | { readonly type: 'lock'; readonly key: Uint8Array; readonly token: Version }
+  /** The key is absent or has this value: a unique entry is free, or names this record. From cluster version 8. */
+  | { readonly type: 'absent-or-value'; readonly key: Uint8Array; readonly value: Uint8Array }
+  | IndexCheck;
 
 /** @internal */
 export type TransactionOperation =
-  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array; readonly expiry: Expiry }
-  | { readonly type: 'delete'; readonly key: Uint8Array }
+  | {
+      readonly type: 'put';
+      readonly key: Uint8Array;
+      readonly value: Uint8Array;
+      readonly expiry: Expiry;
+      /** For a record: its entries in the indexes that the transaction maintains. Other indexes mark the record. */
+      readonly covers?: readonly Coverage[] | undefined;
+      /** For an entry: the sender maintains the index, so the write marks no record. Excludes `covers`. */
+      readonly covered?: true | undefined;
+    }
+  | { readonly type: 'delete'; readonly key: Uint8Array; readonly covered?: true | undefined }
   /** A sum outside `min` and `max`, which are inclusive, fails the command with `out-of-range`. */
   | {
       readonly type: 'add';
@@ -52,7 +80,10 @@ export type TransactionOperation =
   /** Changes the expiry of a key, if it exists. The key keeps its version, and watchers get no event. */
   | { readonly type: 'touch'; readonly key: Uint8Array; readonly expiry: Expiry }
   /** Like `touch`, but the key gets a new version, so that a version check notices it. Watchers get a put. */
-  | { readonly type: 'expire'; readonly key: Uint8Array; readonly expiry: Expiry };
+  | { readonly type: 'expire'; readonly key: Uint8Array; readonly expiry: Expiry }
+  | IndexOperation;
+
+type Step = TransactionCheck | TransactionOperation;
 
 /** A transaction, or one group's share of it. @internal */
 export interface Steps {
@@ -99,22 +130,37 @@ export interface Rejected {
 }
 
 // A type's index is its tag on the wire.
-const checkTypes = ['version', 'exists', 'value', 'lock'] as const;
-const operationTypes = ['put', 'delete', 'add', 'get', 'touch', 'expire'] as const;
+const checkTypes = ['version', 'exists', 'value', 'lock', 'absent-or-value', ...indexCheckTypes] as const;
+const operationForms = [
+  'put',
+  'delete',
+  'add',
+  'get',
+  'touch',
+  'expire',
+  'covering-put',
+  'covered-put',
+  'covered-delete',
+  ...indexOperationTypes,
+] as const;
+type OperationForm = (typeof operationForms)[number];
 const stepResultTypes = ['written', 'deleted', 'added', 'value', 'touched'] as const;
 
 /** The largest encoding of a check or an operation, without its key and value. */
 const STEP_BYTES = 40;
+/** Stands for the key of a step that is decoded only to be weighed. */
+const SKIPPED_KEY = new Uint8Array();
 
 /** What the definitions of all commands with steps have in common. */
 export const stepsDefinition = {
-  scope: (command) => [command, ...command.checks, ...command.operations].map(({ key }) => key),
+  scope: (command) => [...keysOfSteps(command), ...markersOfSteps(command).flatMap(scopeOfIndex)],
   write: (writer, { checks, operations }) => void writer.list(checks, writeCheck).list(operations, writeOperation),
   payloadBytes: (command) => dataBytes(command) + STEP_BYTES * (command.checks.length + command.operations.length),
   problem: transactionProblem,
   // `touch` and `expire` renew a TTL, or set one.
-  grows: ({ operations }) => operations.some(({ type }) => type === 'put' || type === 'add'),
-  deletes: ({ operations }) => operations.some(({ type }) => type === 'delete'),
+  grows: ({ operations }) =>
+    operations.some(({ type }) => type === 'put' || type === 'add' || type === 'mark' || type === 'cover'),
+  deletes: ({ operations }) => operations.some(({ type }) => type === 'delete' || type === 'delete-entry'),
 } satisfies Partial<CommandDefinition<Steps>>;
 
 export const atomicCommand: CommandDefinition<AtomicCommand> = {
@@ -129,11 +175,31 @@ export const atomicCommand: CommandDefinition<AtomicCommand> = {
   requiredFeature: featureOfSteps,
 };
 
-export function featureOfSteps({ operations }: Steps): FeatureName | undefined {
+export function featureOfSteps({ checks, operations }: Steps): FeatureName | undefined {
+  if (checks.some(usesIndexes) || operations.some(usesIndexes)) return 'indexes';
   const uses = (type: Expiry['type']): boolean =>
     operations.some((step) => 'expiry' in step && step.expiry.type === type);
   if (uses('past-deadline')) return 'pastDeadlines';
   return uses('unix-deadline') ? 'unixDeadlines' : undefined;
+}
+
+function usesIndexes(step: Step): boolean {
+  if (step.type === 'put' || step.type === 'delete') return formOf(step) !== step.type;
+  return step.type === 'absent-or-value' || isIndexStep(step);
+}
+
+/** The keys and lock names that route the transaction and its steps. */
+function keysOfSteps(steps: Steps): Uint8Array[] {
+  return [steps, ...steps.checks, ...steps.operations].map(({ key }) => key);
+}
+
+function markersOfSteps({ checks, operations }: Steps): Uint8Array[] {
+  const markers: Uint8Array[] = [];
+  for (const step of [...checks, ...operations]) {
+    if ('marker' in step) markers.push(step.marker);
+    else if (step.type === 'put') for (const { marker } of step.covers ?? []) markers.push(marker);
+  }
+  return markers;
 }
 
 export function readSteps(reader: Reader): Omit<Steps, 'key'> {
@@ -152,7 +218,7 @@ export function skipSteps(reader: Reader): number {
 
 /** The groups of a transaction's keys and lock names. @internal */
 export function groupsOfSteps(layout: Layout, steps: Steps): ReadonlySet<GroupId> {
-  return new Set(stepsDefinition.scope(steps).map((key) => groupOfKey(layout, key)));
+  return new Set(keysOfSteps(steps).map((key) => groupOfKey(layout, key)));
 }
 
 export const transactionResults: ResultDefinitions<Committed | Rejected> = {
@@ -200,8 +266,9 @@ const stepResults: Readonly<Record<StepResult['type'], ReplyDefinition<StepResul
 function writeCheck(writer: Writer, check: TransactionCheck): void {
   writer.u8(checkTypes.indexOf(check.type)).bytes(check.key);
   if (check.type === 'version') writer.uint(check.version);
-  if (check.type === 'value') writer.bytes(check.value);
-  if (check.type === 'lock') writer.uint(check.token);
+  else if ('value' in check) writer.bytes(check.value);
+  else if (check.type === 'lock') writer.uint(check.token);
+  else if (check.type !== 'exists') writeIndexStep(writer, check);
 }
 
 function readCheck(reader: Reader): TransactionCheck {
@@ -213,32 +280,50 @@ function readCheck(reader: Reader): TransactionCheck {
     case 'exists':
       return { type, key };
     case 'value':
+    case 'absent-or-value':
       return { type, key, value: reader.bytes(anyBytes) };
     case 'lock':
       return { type, key, token: reader.uint() };
+    case 'index':
+    case 'orphan':
+      return readIndexCheck(reader, type, key);
   }
 }
 
 function skipCheck(reader: Reader): number {
   const type = readKind(reader, checkTypes);
   const keyBytes = reader.skipBytes(anyBytes);
+  if (type === 'index' || type === 'orphan')
+    return keyBytes + indexStepBytes(readIndexCheck(reader, type, SKIPPED_KEY));
   if (type === 'version' || type === 'lock') reader.uint();
-  return keyBytes + (type === 'value' ? reader.skipBytes(anyBytes) : 0);
+  return keyBytes + (type === 'value' || type === 'absent-or-value' ? reader.skipBytes(anyBytes) : 0);
+}
+
+function formOf(operation: TransactionOperation): OperationForm {
+  if (operation.type === 'delete') return operation.covered ? 'covered-delete' : 'delete';
+  if (operation.type !== 'put') return operation.type;
+  if (operation.covers !== undefined) return 'covering-put';
+  return operation.covered ? 'covered-put' : 'put';
 }
 
 function writeOperation(writer: Writer, operation: TransactionOperation): void {
-  writer.u8(operationTypes.indexOf(operation.type)).bytes(operation.key);
+  writer.u8(operationForms.indexOf(formOf(operation))).bytes(operation.key);
   if (operation.type === 'put') writer.bytes(operation.value);
   if (operation.type === 'add') {
     writeBound(writer.i64(operation.delta), operation.min);
     writeBound(writer, operation.max);
   }
   if ('expiry' in operation) writeExpiry(writer, operation.expiry);
+  else if (isIndexStep(operation)) writeIndexStep(writer, operation);
+  if (operation.type === 'put' && operation.covers !== undefined) writer.list(operation.covers, writeCoverage);
 }
 
 function readOperation(reader: Reader): TransactionOperation {
-  const type = readKind(reader, operationTypes);
-  const key = reader.bytes(anyBytes);
+  const form = readKind(reader, operationForms);
+  return readForm(reader, form, reader.bytes(anyBytes));
+}
+
+function readForm(reader: Reader, type: OperationForm, key: Uint8Array): TransactionOperation {
   switch (type) {
     case 'put':
       return { type, key, value: reader.bytes(anyBytes), expiry: readExpiry(reader) };
@@ -257,19 +342,27 @@ function readOperation(reader: Reader): TransactionOperation {
     case 'delete':
     case 'get':
       return { type, key };
+    case 'covering-put': {
+      const [value, expiry] = [reader.bytes(anyBytes), readExpiry(reader)];
+      return { type: 'put', key, value, expiry, covers: reader.list(EXTENDED_TRANSACTION_STEPS_MAX, readCoverage) };
+    }
+    case 'covered-put':
+      return { type: 'put', key, value: reader.bytes(anyBytes), expiry: readExpiry(reader), covered: true };
+    case 'covered-delete':
+      return { type: 'delete', key, covered: true };
+    default:
+      return readIndexOperation(reader, type, key);
   }
 }
 
 function skipOperation(reader: Reader): number {
-  const type = readKind(reader, operationTypes);
-  const bytes = reader.skipBytes(anyBytes) + (type === 'put' ? reader.skipBytes(anyBytes) : 0);
-  if (type === 'add') {
-    reader.i64();
-    readBound(reader);
-    readBound(reader);
-  }
-  if (type !== 'delete' && type !== 'get') readExpiry(reader);
-  return bytes;
+  const form = readKind(reader, operationForms);
+  const keyBytes = reader.skipBytes(anyBytes);
+  if (form === 'delete' || form === 'get') return keyBytes;
+  if (form !== 'put' && form !== 'covered-put') return keyBytes + stepBytes(readForm(reader, form, SKIPPED_KEY));
+  const valueBytes = reader.skipBytes(anyBytes);
+  readExpiry(reader);
+  return keyBytes + valueBytes;
 }
 
 function skipList(reader: Reader, countMax: number, skip: (reader: Reader) => number): number {
@@ -290,8 +383,16 @@ function readBound(reader: Reader): bigint | undefined {
 /** The size of all keys and values. */
 function dataBytes({ checks, operations }: Steps): number {
   let bytes = 0;
-  for (const check of checks) bytes += check.key.length + (check.type === 'value' ? check.value.length : 0);
-  for (const step of operations) bytes += step.key.length + (step.type === 'put' ? step.value.length : 0);
+  for (const check of checks) bytes += stepBytes(check);
+  for (const operation of operations) bytes += stepBytes(operation);
+  return bytes;
+}
+
+/** What a step counts against the limit of a transaction: the size of its keys and its value. @internal */
+export function stepBytes(step: TransactionCheck | TransactionOperation): number {
+  if (!('value' in step)) return step.key.length + (isIndexStep(step) ? indexStepBytes(step) : 0);
+  let bytes = step.key.length + step.value.length;
+  if (step.type === 'put' && step.covers !== undefined) for (const each of step.covers) bytes += coverageBytes(each);
   return bytes;
 }
 
@@ -307,9 +408,7 @@ function transactionProblem(command: Steps, limits: KeyLimits): Problem | undefi
  * share of one need not contain the hidden key that qualifies it.
  */
 export function shareProblem(command: Steps, limits: KeyLimits): Problem | undefined {
-  const bytes = stepsDefinition
-    .scope(command)
-    .reduce((sum, { length }) => sum + extendedOverheadOf(length), dataBytes(command));
+  const bytes = keysOfSteps(command).reduce((sum, { length }) => sum + extendedOverheadOf(length), dataBytes(command));
   const stepsMax = EXTENDED_TRANSACTION_STEPS_MAX;
   return stepsProblem(command, limits) ?? excessOf(command, bytes, stepsMax, stepsMax, EXTENDED_TRANSACTION_BYTES_MAX);
 }
@@ -347,7 +446,7 @@ function excessOf(
 }
 
 function namesHiddenKey(command: Steps): boolean {
-  return stepsDefinition.scope(command).some((key) => isHidden(key));
+  return keysOfSteps(command).some((key) => isHidden(key));
 }
 
 function stepsProblem({ key, checks, operations }: Steps, limits: KeyLimits): Problem | undefined {
@@ -358,8 +457,9 @@ function stepsProblem({ key, checks, operations }: Steps, limits: KeyLimits): Pr
 }
 
 function checkProblem(check: TransactionCheck, limits: KeyLimits): Problem | undefined {
-  const problem = keyValueProblem(check.key, check.type === 'value' ? check.value.length : 0, limits);
+  const problem = keyValueProblem(check.key, 'value' in check ? check.value.length : 0, limits);
   if (problem !== undefined) return problem;
+  if (isIndexStep(check)) return indexStepProblem(check, limits);
   if (check.type === 'lock') return integerProblem('a fencing token', check.token, 1, Number.MAX_SAFE_INTEGER);
   return check.type === 'version' ? integerProblem('a version', check.version, 0, Number.MAX_SAFE_INTEGER) : undefined;
 }
@@ -368,8 +468,21 @@ function stepProblem(operation: TransactionOperation, limits: KeyLimits): Proble
   return (
     keyValueProblem(operation.key, operation.type === 'put' ? operation.value.length : 0, limits) ??
     (operation.type === 'add' ? addProblem(operation) : undefined) ??
+    (operation.type === 'put' ? coversProblem(operation, limits) : undefined) ??
+    (isIndexStep(operation) ? indexStepProblem(operation, limits) : undefined) ??
     ('expiry' in operation ? expiryProblem(operation.expiry) : undefined)
   );
+}
+
+function coversProblem(
+  { key, covers, covered }: Extract<TransactionOperation, { type: 'put' }>,
+  limits: KeyLimits,
+): Problem | undefined {
+  if (covers === undefined) return undefined;
+  if (covered) return badRequest('a put writes either a record or an entry');
+  let problem = countProblem('indexes of one record', covers.length, TRANSACTION_OPERATIONS_MAX);
+  for (const coverage of covers) problem ??= coverageProblem(key, coverage, limits);
+  return problem;
 }
 
 function addProblem({ delta, min, max }: Extract<TransactionOperation, { type: 'add' }>): Problem | undefined {

@@ -38,6 +38,7 @@ export type RequestOperation =
       | 'quota-use'
       | 'record'
       | `history${string}`
+      | `index-${string}`
       | `${string}part${string}`
       | TwoPhaseCommand['type']
     >
@@ -249,6 +250,18 @@ export const metricFamilies = {
     kind: 'gauge',
     unit: 'none',
     help: 'Committed intents that their home has not yet seen applied, across all replicas on this node.',
+    labels: {},
+  },
+  index_unsettled_records: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Records that a client has yet to settle, counted once for each index, across all replicas on this node.',
+    labels: {},
+  },
+  index_orphaned_entries: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'Stale index entries that a leader has yet to delete, across all replicas on this node.',
     labels: {},
   },
   timers: { kind: 'gauge', unit: 'none', help: 'Pending TTLs of keys, across all replicas on this node.', labels: {} },

@@ -16,6 +16,8 @@ export const SINCE = {
   pageRights: 8,
   /** A key with a TTL also stores its deadline as a Unix time, which Redis commands report and compare. */
   unixDeadlines: 8,
+  /** Groups register indexes, mark the records of unaware writers, and delete the entries of removed records. */
+  indexes: 8,
 } as const;
 
 /** The cluster version that introduced each rule. */

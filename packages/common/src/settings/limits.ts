@@ -43,6 +43,8 @@ export const EXTENDED_TRANSACTION_STEPS_MAX = 16_000;
 export const EXTENDED_TRANSACTION_BYTES_MAX = 2944 * 1024;
 /** Values that the checks and operations of one transaction look at. @internal */
 export const TRANSACTION_READ_BYTES_MAX = 32 * 1024 * 1024;
+/** Entries of one record in one index. @internal */
+export const INDEX_ENTRIES_PER_RECORD_MAX = 1000;
 /** Partitions in one transaction, which is as many as a cluster can have. @internal */
 export const TRANSACTION_PARTITIONS_MAX = 1024;
 /** Parts of a large transaction, with room for a partly filled one in each partition. @internal */

@@ -237,6 +237,10 @@ export type ReplicaFigures = {
    * are none.
    */
   readonly commitRecords?: number;
+  /** The records that a client has yet to settle, counted once for each index. Absent if there are none. */
+  readonly unsettledRecords?: number;
+  /** The stale index entries that the leader has yet to delete. Absent if there are none. */
+  readonly orphanedEntries?: number;
   /** The downtime that TTLs have not counted, because it exceeded 30 days. Only the leader that found it reports it. */
   readonly uncreditedMs?: number;
   /** True if the replica may have lost durable state and does not vote until it has caught up; absent otherwise. */

@@ -67,6 +67,14 @@ export function Health({ view, failure }: Props): JSX.Element {
               <dd>{view.revert.state === 'unavailable' ? 'none' : formatDuration(view.revert.reachMs)}</dd>
             </div>
           )}
+          {view.indexBacklog && (
+            <div>
+              <dt>Unsettled records</dt>
+              <dd>
+                {view.indexBacklog.unsettledRecords} <small>orphans: {view.indexBacklog.orphanedEntries}</small>
+              </dd>
+            </div>
+          )}
         </dl>
       )}
       {view && failure === undefined && view.findings.length > 0 && (

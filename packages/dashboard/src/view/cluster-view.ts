@@ -42,6 +42,8 @@ export interface ClusterView {
   readonly backup?: { readonly ageMs: number | null; readonly overdue: boolean } | undefined;
   /** How far back a revert can go. Absent if it is unknown. @internal */
   readonly revert?: { readonly state: 'available' | 'empty' | 'unavailable'; readonly reachMs?: number } | undefined;
+  /** The work that the indexes of buckets have left for later. Absent if there is none. @internal */
+  readonly indexBacklog?: { readonly unsettledRecords: number; readonly orphanedEntries: number } | undefined;
 }
 
 /** @internal */

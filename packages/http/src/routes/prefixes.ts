@@ -48,7 +48,7 @@ const listKeys = route({
   query: {
     prefix: parameters.bytes('Lists only the keys that start with this. Default: all keys.'),
     separator: parameters.bytes(
-      `Lists the keys that contain this after the prefix as \`folders\`. They count towards \`limit\`, and a page has at most ${FOLDERS_MAX}.`,
+      `Lists the keys that contain this after the prefix as \`folders\`, and likewise the indexes of a bucket. Folders count towards \`limit\`, and a page has at most ${FOLDERS_MAX}.`,
     ),
     limit: parameters.integer(`The most entries of a page. Default: ${LIMIT_DEFAULT}.`, 1, LIMIT_MAX),
     page,

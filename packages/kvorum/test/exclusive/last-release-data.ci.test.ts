@@ -12,6 +12,7 @@ import { expect, it } from 'vitest';
 import { extract } from '@kvorum/test-support/fixture';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { entriesOf, eventually, verified } from '@kvorum/test-support/indexes';
 import { expectSmallKeys, openDirectories, range, restoreBackup } from '../process/support/release-fixtures.ts';
 
 const COMMIT = 'f463d76b';
@@ -33,15 +34,19 @@ async function keysOf(entries): Promise<string[]> {
     .toArray();
 }
 
-/** Of 40 users, every tenth was deleted, the next has a new address and team, and the one after has no address. */
-async function expectUsers(db: Namespace, prefix: string): Promise<void> {
-  const users = db.bucket('users', {
+function usersOf(db: Namespace) {
+  return db.bucket('users', {
     indexes: {
       email: { unique: true, key: (user) => user.email },
       team: { key: (user) => user.team },
       teamAndAge: { key: (user) => [user.team, user.age] },
     },
   });
+}
+
+/** Of 40 users, every tenth was deleted, the next has a new address and team, and the one after has no address. */
+async function expectUsers(db: Namespace, prefix: string): Promise<void> {
+  const users = usersOf(db);
   const named = (...numbers: number[]) => numbers.map((i) => prefix + i);
   const holderOf = async (name: string) => (await users.index('email').get(`${name}@example.com`))?.key;
   expect(await users.count()).toBe(36);
@@ -57,6 +62,19 @@ async function expectUsers(db: Namespace, prefix: string): Promise<void> {
   await users.update(`${prefix}3`, (user) => ({ ...user, email: 'new@example.com' }));
   await users.create('heir', heir);
   expect([await holderOf('new'), await holderOf('user3')]).toEqual([`${prefix}3`, 'heir']);
+}
+
+/** The earlier checks have started the migration. After it, the indexes follow a writer that lacks them. */
+async function expectMigration(client: Client): Promise<void> {
+  for (const db of [client, client.namespace('shop/')]) {
+    const users = usersOf(db);
+    await verified(client, users);
+    await db.bucket('users').put('unaware', { email: 'unaware@example.com', team: 'green', age: 2 });
+    expect((await users.index('email').get('unaware@example.com'))?.key).toBe('unaware');
+    expect(await keysOf(users.index('team').getAll('green'))).toContain('unaware');
+    await db.deletePrefix('users/');
+    await eventually(async () => expect(await entriesOf(db, 'users')).toEqual([]));
+  }
 }
 
 async function expectEveryType(client: Client): Promise<void> {
@@ -93,12 +111,15 @@ it('opens the directories', async () => {
   await expectSmallKeys(opened);
   await expectData(opened);
   expect(await opened.client.verify()).toMatchObject({ differing: 0 });
+  await opened.client.cluster.finalize();
+  await expectMigration(opened.client);
 });
 
 it('restores the backup', async () => {
   const opened = await restoreBackup(COMMIT);
   await expectSmallKeys(opened);
   await expectData(opened);
+  await expectMigration(opened.client);
 });
 
 it('opens the directory of open(), with its waiting jobs', async () => {
@@ -108,6 +129,7 @@ it('opens the directory of open(), with its waiting jobs', async () => {
   const redis = new Redis(client.redisUrl, { retryStrategy: () => null });
   try {
     await expectData({ client, redis });
+    await expectMigration(client);
     const waiting = await new Queue('mail', { connection: redis }).getWaiting();
     expect(waiting.map(({ data }) => data.to).sort()).toEqual(range(5, (i) => `user${i}`));
   } finally {

@@ -183,6 +183,34 @@ it.concurrent('keeps the credit in directories of format 11, and counts the down
   expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('11\n');
 });
 
+it.concurrent.for(['directories', 'backup', 'salvage'])(
+  'finds the unsettled records in the %s of format 11',
+  async (source, { at, cwd }) => {
+    extract('format-11-indexes', source === 'directories' ? at('.') : cwd);
+    const file = path.join(cwd, source);
+    if (source === 'salvage')
+      await promisify(execFile)(process.execPath, [PROGRAM, 'server', 'salvage', 'n1', 'n2', 'n3', '--output', file], {
+        cwd,
+      });
+    const indexes = { email: { unique: true, key: (user) => user.email }, team: { key: (user) => user.team } };
+    const prepare = async (client: Client): Promise<void> => {
+      if (source !== 'directories') await client.restore(() => createReadStream(file), { onKind: () => undefined });
+      for (const name of ['flushed', 'logged']) {
+        const users = client.bucket(name, { indexes });
+        expect((await users.index('team').getAll('red')).map(({ key }) => key)).toEqual(['new', 'user0']);
+        expect(await users.index('email').get('user1')).toMatchObject({ key: 'user1' });
+        if (source !== 'directories') continue;
+        // The sweep deletes the stored orphans. The stored entry list takes along the entries of one more record.
+        await client.delete(`${name}/user5`);
+        // Two markers, and two entries of each of six records.
+        const isSwept = async () => (await client.count({ prefix: `${name}#index#` })) === 2 + 2 * 6;
+        await until('end of the sweep', WAIT_MS_MAX, isSwept);
+      }
+    };
+    await served(at('.'), { prepare });
+  },
+);
+
 it.concurrent('restores a backup of format 1', async ({ at }) => {
   const expected = unpack('format-4', at('.'));
   const found = await served(at('new'), { prepare: (client) => client.restore(() => createReadStream(at('backup'))) });

@@ -47,6 +47,11 @@ export async function indexesInferTheirTypes(client: Client): Promise<void> {
   await users.index('born').getAll([new Date(), 'a']);
   users.index('born').scan({ prefix: [new Date()], to: [new Date(), 'b'] });
   await client.transaction((tx) => tx.in(users).index('email').get('a'));
+  const page = await users.index('email').page({ value: 'a', cursor: null });
+  typeOf(page.records[0]?.value).is<z.output<typeof schema> | undefined>(true);
+  await users.page({ prefix: 'a', cursor: page.cursor });
+  // @ts-expect-error The index holds strings.
+  await users.index('email').count({ value: 1 });
   client.atomic().in(users).delete('ada');
   // @ts-expect-error There is no such index.
   users.index('name');
@@ -70,6 +75,26 @@ export async function indexesInferTheirTypes(client: Client): Promise<void> {
   typeOf((await explicit.index('n').get(1))?.value).is<{ n: number } | undefined>(true);
   const indexes = { n: { unique: true, key: (value: { n: number }) => value.n } };
   await client.namespace('shop/').bucket('b', { indexes }).index('n').get(1);
+
+  const posts = client.bucket('posts', {
+    codec: json<{ tags?: string[]; slugs: Set<string>; day: Date }>(),
+    indexes: {
+      tag: { keys: (post) => post.tags },
+      slug: { unique: true, keys: (post) => post.slugs },
+      dated: { keys: (post) => post.tags?.map((tag) => [tag, post.day]) },
+    },
+  });
+  await posts.index('tag').getAll('a');
+  await posts.index('slug').get('a');
+  posts.index('dated').scan({ prefix: ['a'], from: ['a', new Date()] });
+  // @ts-expect-error A look-up takes one of the values.
+  await posts.index('tag').getAll(['a']);
+  // @ts-expect-error The first part is a string.
+  await posts.index('dated').getAll([new Date(), 'a']);
+  // @ts-expect-error One value is no list of values.
+  client.bucket('users', { schema, indexes: { email: { keys: (user) => user.email } } });
+  // @ts-expect-error An index has one function.
+  client.bucket('users', { schema, indexes: { email: { key: () => 1, keys: () => [1] } } });
 }
 
 export async function ownKeysTakeOneString(client: Client, header: string | string[] | undefined): Promise<void> {

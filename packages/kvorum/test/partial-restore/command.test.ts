@@ -52,6 +52,21 @@ test('by default it lists the differences, creates the missing keys and ignores 
   expect(await contents()).toEqual({ 'a/differs': '2', 'a/equal': '1', 'a/gone': '1', 'a/new': '2' });
 });
 
+test('the records that were unsettled in a restored index are unsettled again', async () => {
+  const [source, { client, restore }] = await Promise.all([startRig(), startRig()]);
+  const indexes = { team: { key: (user: { team: string }) => user.team } };
+  for (const prefix of ['a/', 'b/']) {
+    await source.client.namespace(prefix).bucket('users', { indexes }).put('aware', { team: 'red' });
+    await source.client.namespace(prefix).bucket('users', { indexes }).reindex();
+    await source.client.put(`${prefix}users/unaware`, '{"team":"red"}');
+  }
+  expect(await restore(await source.backUp(), '--prefix a/')).toMatchObject({ status: 0 });
+  const { out } = await start(['status'], { client }).done;
+  expect(out).toContain(' 1 unsettled record,');
+  const found = await client.namespace('a/').bucket('users', { indexes }).index('team').getAll('red');
+  expect(found.map(({ key }) => key)).toEqual(['aware', 'unaware']);
+});
+
 test('keys and collections that change after the preview are skipped, with status 3', async () => {
   const { redis, backUp, preview } = await startRig();
   const setAll = (value: string, ...keys: string[]) => redis.pipeline(keys.map((key) => ['set', key, value]));

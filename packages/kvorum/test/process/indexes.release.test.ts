@@ -58,7 +58,10 @@ it('survives a backup and an export', async () => {
   const run = async (cluster: Cluster, ...args: string[]) =>
     (await promisify(execFile)(process.execPath, [kvorum, 'client', '-s', cluster.node(0).endpoint, ...args])).stdout;
   await usersIn(await source.connect()).create('ada', ada, { ttlMs: 3_600_000 });
-  expect(await run(source, 'keys')).toBe('users#index#uemail,\nusers#index#uemail,sada@example.2ecom,\nusers/ada\n');
+  expect(await run(source, 'keys')).toBe('users/ada\n');
+  expect(await run(source, 'keys', 'users#index#')).toBe(
+    'users#index#uemail,\nusers#index#uemail,sada@example.2ecom,\n',
+  );
 
   const [backup, exported] = ['backup', 'export.jsonl'].map((name) => bench.directory(name));
   await run(source, 'backup', backup!);

@@ -2,9 +2,9 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { Worker } from 'node:worker_threads';
+import type { VirtualTime } from '@kvorum/test-support/core/virtual-time';
 import type { Fence } from '../../../../simulations/src/world/process.ts';
 import { setV8Flags } from '../../../server/src/adapters/process/v8-flags.ts';
-import type { VirtualTime } from './virtual-time.ts';
 
 /** The delay of a socket in each direction. */
 const SOCKET_US = 100;

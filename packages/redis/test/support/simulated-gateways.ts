@@ -4,6 +4,7 @@ import type { Client } from '@kvorum/client';
 import { createClientOver } from '@kvorum/client';
 import type { Dialer } from '@kvorum/common';
 import { decodeRequests, defaultSettings, isSameAddress, MetricsRegistry } from '@kvorum/common';
+import { VirtualTime } from '@kvorum/test-support/core/virtual-time';
 import type { RedisOptions } from 'ioredis';
 import { AbstractConnector, Redis } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
@@ -11,7 +12,6 @@ import { World } from '../../../../simulations/src/world/world.ts';
 import type { DirectReads } from '../../src/index.ts';
 import { RedisGateway } from '../../src/index.ts';
 import { GatewayProcess } from './gateway-process.ts';
-import { VirtualTime } from './virtual-time.ts';
 
 export interface ClusterShape {
   readonly seed?: number;
@@ -59,7 +59,7 @@ export class SimulatedGateways {
       if (what === 'log commit: written') this.#counts.syncs += 1;
     };
     this.world = world;
-    this.time = new VirtualTime(world);
+    this.time = new VirtualTime(world, world.random.stream('gateways'));
     this.ports = shape.ports ?? world.processes;
     this.#portOf = new Map(this.ports.map((process) => [process, REDIS_PORT]));
     for (const process of this.ports) this.#onUp(process);

@@ -29,7 +29,16 @@ function filled(): MetricsRegistry {
   metrics.counter('admin_actions_total').add(1);
   metrics.gauge('token_table_age_seconds').set(0.5);
   metrics.counter('expirations_total', { kind: 'lease' }).add(1);
-  for (const name of ['timers', 'leases', 'lock_claims', 'intents', 'commit_records', 'history_bytes'] as const)
+  for (const name of [
+    'timers',
+    'leases',
+    'lock_claims',
+    'intents',
+    'commit_records',
+    'history_bytes',
+    'index_unsettled_records',
+    'index_orphaned_entries',
+  ] as const)
     metrics.gauge(name).set(1);
   metrics.gauge('oldest_intent_age_seconds', { group: '1', home: '2' }).set(0.5);
   metrics.counter('transaction_attempts_total', { outcome: 'decided' }).add(1);

@@ -19,7 +19,7 @@ const LAYERS = {
     'node',
     'lab',
   ],
-  'server/src/core/features': ['transactions', 'snapshots', 'quotas', 'watch'],
+  'server/src/core/features': ['transactions', 'snapshots', 'quotas', 'indexes', 'watch'],
   'server/src/core/cluster': ['peers', 'redis-directory.ts', 'membership', 'changes'],
   'server/src/core/node': ['member', 'access', 'lifecycle', 'node.ts'],
   'server/src/core/state': [
@@ -27,6 +27,7 @@ const LAYERS = {
     'expiry',
     'history',
     'idempotency',
+    'indexes',
     'intents',
     'usage',
     'keyspace.ts',

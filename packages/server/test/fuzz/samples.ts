@@ -80,7 +80,36 @@ function keyOf({ mutator, layout, group }: Target): Uint8Array {
   return own.length === 0 ? encodeUtf8(mutator.pick(['layout', 'tokens'])) : mutator.pick(own);
 }
 
+const marker = encodeUtf8('users#index#umail,');
+const [record, entry] = [encodeUtf8('users/7'), encodeUtf8('users#index#umail,a')];
+
+/** A transaction on one record and its entry, which may be in different groups. */
+function indexTransaction(target: Target): Omit<AtomicCommand, 'type'> {
+  const [value, expiry] = [encodeUtf8('7'), { type: 'none' } as const];
+  const orphan = { key: record, marker, entry };
+  const check = target.mutator.pick<TransactionCheck>([
+    { type: 'absent-or-value', key: entry, value },
+    { type: 'index', key: record, marker, since: 0, settled: 1 },
+    { type: 'orphan', ...orphan },
+  ]);
+  const operation = (): TransactionOperation =>
+    target.mutator.pick<TransactionOperation>([
+      { type: 'put', key: record, value, expiry, covers: [{ marker, entries: [entry] }] },
+      { type: 'put', key: entry, value, expiry, covered: true },
+      { type: 'put', key: entry, value, expiry },
+      { type: 'delete', key: record },
+      { type: 'cover', key: record, marker, entries: [] },
+      { type: 'mark', key: record, marker },
+      { type: 'unmark', key: entry, marker, record, sequence: 1 },
+      { type: 'delete-entry', key: entry, holder: value },
+      { type: 'drop-orphan', ...orphan },
+      { type: 'relist-orphan', ...orphan },
+    ]);
+  return { key: record, checks: target.mutator.oneIn(2) ? [check] : [], operations: [operation(), operation()] };
+}
+
 function transaction(target: Target, key: Uint8Array, lease: LeaseId): Omit<AtomicCommand, 'type'> {
+  if (target.mutator.oneIn(4)) return indexTransaction(target);
   const value = encodeUtf8('7');
   const expiry = oneOf<Expiry>(target, {
     none: () => ({}),
@@ -172,6 +201,9 @@ function command(target: Target): Command {
     'history-set': () => ({ key: NO_KEY, purges: false, isEnabled: true, ageMs: 1000, bytes: 1000, prefixes: [key] }),
     'history-hold': () => ({ key, end: undefined, id: 1, isHeld: mutator.oneIn(2) }),
     'record-backup': () => ({ key: NO_KEY, ageMs: mutator.pick([undefined, 5]), everyMs: 1000 }),
+    'index-register': () => ({ key: marker, verifies: mutator.pick([undefined, revision]) }),
+    'index-unregister': () => ({ key: marker, upTo: mutator.pick([undefined, 1]) }),
+    'index-clean': () => ({ key: NO_KEY }),
     purge: () => ({ key, end: undefined }),
     reserve: () => ({ key, reads: [key], writes: [key], prolongs: mutator.pick([undefined, true] as const) }),
     'lease-list': () => ({ key: NO_KEY, after: 0 }),
@@ -214,6 +246,10 @@ function groupRequest(target: Target): GroupRequest {
     { type: 'usage', key, end: undefined, offset: 1, separators: [Uint8Array.of(47)] } as const,
     { type: 'quota-use', key: NO_KEY, epoch: 0, isExact: true } as const,
     { type: 'record', key } as const,
+    { type: 'index-marks', key: marker, after: 0 } as const,
+    { type: 'index-entry', key: entry, marker, detail: 'records', marksAfter: 0 } as const,
+    { type: 'index-entries', key: marker, end: entry, marker, detail: 'listed', reverse: false, keysMax: 2 } as const,
+    { type: 'index-list', key: NO_KEY } as const,
     {
       type: 'history',
       key: NO_KEY,

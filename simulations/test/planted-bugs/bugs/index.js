@@ -29,6 +29,7 @@ import { deadlineBugs } from './deadlines.js';
 import { electionBugs } from './elections.js';
 import { gatewayBugs } from './gateway.js';
 import { historyBugs } from './history.js';
+import { indexBugs } from './indexes.js';
 import { stoppedByInvariants } from './invariants.js';
 import { labBugs } from './lab.js';
 import { leaderBugs } from './leaders.js';
@@ -68,6 +69,7 @@ const written = [
   ...coordinationBugs,
   ...transactionBugs,
   ...gatewayBugs,
+  ...indexBugs,
   ...historyBugs,
   ...quotaBugs,
   ...boundBugs,

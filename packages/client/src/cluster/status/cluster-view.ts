@@ -11,6 +11,8 @@ import type { GroupView } from './group-views.ts';
 import { viewGroups } from './group-views.ts';
 import type { Finding, Health } from './health.ts';
 import { healthOf } from './health.ts';
+import type { IndexBacklog } from './index-backlog.ts';
+import { viewIndexBacklog } from './index-backlog.ts';
 import type { LeadersView } from './leaders-view.ts';
 import { leaderWarnings, viewLeaders } from './leaders-view.ts';
 import type { NodeAnswer } from './node-answer.ts';
@@ -51,6 +53,7 @@ export interface ClusterView {
   readonly removed: readonly OutsiderStatus[];
   readonly leaders: LeadersView;
   readonly transactions: TransactionView;
+  readonly indexBacklog: IndexBacklog | undefined;
   readonly quotas: readonly QuotaStatus[];
   readonly backup: BackupView | undefined;
   readonly restore: RestoreStatus | undefined;
@@ -105,6 +108,7 @@ export function viewCluster(
     removed: outsidersOf(answers, 'removed'),
     leaders,
     transactions,
+    indexBacklog: viewIndexBacklog(groups),
     quotas,
     backup,
     restore,

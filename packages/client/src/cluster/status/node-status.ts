@@ -26,7 +26,8 @@ export interface GroupStatus
     Required<Pick<ReportedGroup, 'ballot' | 'decidedIndex' | 'appliedIndex'>>,
     IfReported<ReportedGroup, 'learner' | 'revision' | 'logLength' | 'copiedBytes' | 'restore'>,
     IfReported<ReportedGroup, 'configuration' | 'voters' | 'acceptedBallot'>,
-    IfReported<ReportedGroup, 'intents' | 'oldestIntentAgeMs' | 'oldestIntentHome' | 'commitRecords'> {}
+    IfReported<ReportedGroup, 'intents' | 'oldestIntentAgeMs' | 'oldestIntentHome' | 'commitRecords'>,
+    IfReported<ReportedGroup, 'unsettledRecords' | 'orphanedEntries'> {}
 
 /** The status of one node, returned by `inspect`. `diskFull` and `diskLow` are absent unless they are true. */
 export interface NodeStatus
@@ -87,6 +88,7 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
       ...(group.learner === true && { learner: true }),
       ...numbersAt(group, ['configuration', 'revision', 'logLength', 'copiedBytes']),
       ...numbersAt(group, ['intents', 'oldestIntentAgeMs', 'oldestIntentHome', 'commitRecords']),
+      ...numbersAt(group, ['unsettledRecords', 'orphanedEntries']),
       ...(Array.isArray(group.voters) && { voters: group.voters.map(number) }),
       ...(Array.isArray(group.acceptedBallot) && { acceptedBallot: group.acceptedBallot.map(number) }),
       ...(isRecord(group.restore) && { restore: restoreStatus(group.restore) }),

@@ -14,6 +14,7 @@ import type { ClientContext } from '../../calls/context.ts';
 import { layoutWithLog } from '../../calls/current-layout.ts';
 import { textDecoder, unexpected } from '../../calls/boundary/results.ts';
 import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { indexSeparatorAfter } from '../../records/indexes/index-listing.ts';
 import type { UsageOptions, UsageReport } from './usage.ts';
 import { rangeOf } from '../../core/watch/key-selection.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
@@ -43,6 +44,7 @@ export async function du({ context, keyScope }: ClientScope, options: UsageOptio
   const separators = [options.separator ?? ['/', ':']].flat().map((each) => rangeBytes(each, 'a separator').slice());
   checkInteger('the number of separators', separators.length, 1, SEPARATORS_MAX);
   for (const { length } of separators) checkInteger('the length of a separator', length, 1, SEPARATOR_BYTES_MAX);
+  if (separators.length < SEPARATORS_MAX) separators.push(indexSeparatorAfter(prefix).slice());
 
   const layout = await layoutWithLog(context, 'du', options);
   const reader = new UsageReader(context, layout, options);

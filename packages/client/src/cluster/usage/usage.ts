@@ -6,7 +6,7 @@ import type { Bytes, CallOptions } from '../../calls/key-value.ts';
 export interface UsageOptions extends CallOptions {
   /** Counts only the keys that begin with this prefix. Default: all. */
   readonly prefix?: Bytes | undefined;
-  /** What ends a segment of a name. Default: both `/` and `:`. */
+  /** What ends a segment of a name. Default: both `/` and `:`. The `#index#` in the keys of an index also ends one. */
   readonly separator?: Bytes | readonly Bytes[] | undefined;
   /** The number of entries to return, at most 10,000. Default: 100. */
   readonly limit?: number | undefined;

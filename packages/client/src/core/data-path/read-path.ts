@@ -15,6 +15,7 @@ import type { Answer } from '../links/node-link.ts';
 import type { PathContext } from './path-context.ts';
 import { PER_OPERATION_CODES } from './path-context.ts';
 import type { PageBacklog } from '../routing/page-backlog.ts';
+import { isPage } from '../routing/page-backlog.ts';
 import type { Refused, Retries, RetriesHost } from './retries.ts';
 import type { ClientPorts } from '../routing/client-ports.ts';
 import type { Routes } from '../routing/routes.ts';
@@ -129,7 +130,7 @@ export class ReadPath {
     }
     // A follower may have forwarded the request.
     if (task.freshness === undefined) channel.leader = body.served.node;
-    if (body.type === 'page' || body.type === 'usage') this.#pages.onPage(node);
+    if (isPage(body.type)) this.#pages.onPage(node);
     const { fellBack } = task;
     if (body.type !== 'values') {
       this.#channels.observe(channel, body);

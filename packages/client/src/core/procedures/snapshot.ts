@@ -5,7 +5,7 @@
  * Invariants: the snapshot's instant lies between the call of `openSnapshot` and its return; once it has ended, every
  * read fails.
  */
-import type { GroupId, Layout, Page, Query, ScanQuery, Served, Versioned } from '@kvorum/common';
+import type { Answer as QueryAnswer, GroupId, Layout, Page, Query, ScanQuery, Served, Versioned } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
 import { dataGroups, hasPhrase } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
@@ -28,6 +28,8 @@ export interface ClusterSnapshot {
    */
   page(group: GroupId, query: ScanQuery): Action<Page & { readonly served: Served }>;
   get(key: Uint8Array): Action<{ readonly found: Versioned | undefined; readonly served: Served }>;
+  /** Asks any other query that works on a snapshot. `type` is that of its answer. */
+  ask<Type extends QueryAnswer['type']>(group: GroupId, query: Query, type: Type): Action<Reply<Type>>;
   /** Keeps the snapshot from expiring as idle, as a read does. It is cheap to call often. */
   keepAlive(): void;
   release(): void;
@@ -158,11 +160,17 @@ class OpenSnapshot implements ClusterSnapshot {
   }
 
   page(group: GroupId, query: ScanQuery): ReturnType<ClusterSnapshot['page']> {
-    return this.#read(group, query, 'page');
+    return this.ask(group, query, 'page');
   }
 
   get(key: Uint8Array): ReturnType<ClusterSnapshot['get']> {
-    return this.#read(groupOfKey(this.#layout, key), { type: 'get', key }, 'value');
+    return this.ask(groupOfKey(this.#layout, key), { type: 'get', key }, 'value');
+  }
+
+  /** The run has no deadline, because the read moves its own. */
+  ask<Type extends QueryAnswer['type']>(group: GroupId, query: Query, type: Type): Action<Reply<Type>> {
+    const ask = (stream: SnapshotStream) => this.#asking(stream, group, query, type);
+    return (timeoutMs, done) => run(this.#readWithRetries(ask, timeoutMs), () => this.#nowMs, Infinity, done);
   }
 
   keepAlive(): void {
@@ -180,12 +188,6 @@ class OpenSnapshot implements ClusterSnapshot {
 
   get #nowMs(): number {
     return this.#streams.ports.clock.monotonicMs();
-  }
-
-  /** The run has no deadline, because the read moves its own. */
-  #read<Type extends 'page' | 'value'>(group: GroupId, query: Query, type: Type): Action<Reply<Type>> {
-    const ask = (stream: SnapshotStream) => this.#asking(stream, group, query, type);
-    return (timeoutMs, done) => run(this.#readWithRetries(ask, timeoutMs), () => this.#nowMs, Infinity, done);
   }
 
   *#readWithRetries<Result>(ask: (stream: SnapshotStream) => Action<Result>, timeoutMs: number): Steps<Result> {

@@ -31,11 +31,16 @@ const BLIND_DELETES_MAX = 8000;
 
 /**
  * Returns the smallest form whose limits the steps meet. A command can still be refused as `too-large`: for the stored
- * values that it reads, or because its routing key and `extensionCheck` take it past a limit.
+ * values that it reads, or because its routing key and `extensionCheck` take it past a limit. `bytesOf` weighs
+ * steps that hold more than a key and a value.
  */
-export function formOf(checks: readonly SizedStep[], operations: readonly SizedStep[]): TransactionForm {
+export function formOf<Check extends SizedStep, Operation extends SizedStep>(
+  checks: readonly Check[],
+  operations: readonly Operation[],
+  bytesOf: (step: Check | Operation) => number = dataBytesOf,
+): TransactionForm {
   if (Math.max(checks.length, operations.length) > EXTENDED_TRANSACTION_STEPS_MAX) return 'multi-part';
-  const bytes = sum(checks, dataBytesOf) + sum(operations, dataBytesOf);
+  const bytes = sum(checks, bytesOf) + sum(operations, bytesOf);
   const hasFewSteps = checks.length <= TRANSACTION_CHECKS_MAX && operations.length <= TRANSACTION_OPERATIONS_MAX;
   if (hasFewSteps && bytes <= TRANSACTION_BYTES_MAX) return 'ordinary';
   const isBlindDelete = checks.length === 0 && operations.every(({ type }) => type === 'delete');
@@ -58,6 +63,6 @@ function dataBytesOf({ key, value }: SizedStep): number {
   return key.length + (value?.length ?? 0);
 }
 
-function sum(steps: readonly SizedStep[], bytesOf: (step: SizedStep) => number): number {
+function sum<Step>(steps: readonly Step[], bytesOf: (step: Step) => number): number {
   return steps.reduce((total, step) => total + bytesOf(step), 0);
 }

@@ -9,6 +9,11 @@ import type { Clock, NodeId } from '@kvorum/common';
 import { hasPhrase } from '@kvorum/common/internal';
 import type { KnownNodes } from './known-nodes.ts';
 
+/** Whether a query or an answer of this type is one page of a range. */
+export function isPage(type: string): boolean {
+  return type === 'scan' || type === 'page' || type === 'usage' || type === 'index-entries';
+}
+
 export class PageBacklog {
   readonly #clock: Clock;
   readonly #nodes: KnownNodes;

@@ -11,6 +11,7 @@ import type { Channels } from './channels.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
 import type { Answer, NodeLink, OnPushed, ReplyStream } from '../links/node-link.ts';
 import type { PageBacklog } from './page-backlog.ts';
+import { isPage } from './page-backlog.ts';
 import type { ClientPorts } from './client-ports.ts';
 import type { Routes, Target } from './routes.ts';
 
@@ -117,7 +118,7 @@ export class Streams {
         const pending = link.request({ type: 'group', forward: true, request }, (answer) => {
           if (answer.type === 'reply' && 'served' in answer.body)
             this.#noteRead(this.#channels.of(request.group), answer.body.served.revision);
-          if (answer.type === 'reply' && answer.body.type === 'page') this.pages.onPage(node);
+          if (answer.type === 'reply' && isPage(answer.body.type)) this.pages.onPage(node);
           onAnswer(answer);
         });
         return () => pending.cancel();

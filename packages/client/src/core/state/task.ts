@@ -43,7 +43,10 @@ export type OperationResult =
           | 'usage'
           | 'quota-use'
           | 'history'
-          | 'record';
+          | 'record'
+          | 'index-marks'
+          | 'index-entries'
+          | 'index-list';
       }
     > & {
       /**

@@ -1,6 +1,7 @@
 /** `scan`, `keys` and `count`: validates their options and reads pages from every group, or from a cluster snapshot. */
-import type { GroupId, ScanDetail } from '@kvorum/common';
+import type { Answer, GroupId, Query, ScanDetail } from '@kvorum/common';
 import { groupOfKey } from '@kvorum/common';
+import type { OperationResult } from '../../core/index.ts';
 import type { ClusterSnapshot } from '../../core/procedures/snapshot.ts';
 import { openSnapshot } from '../../core/procedures/snapshot.ts';
 import { checkLevel, checkLimit, keyRange, scanRange } from '../../calls/options/arguments.ts';
@@ -13,6 +14,7 @@ import type {
   RangeOptions,
   ScanOptions,
   ScanResult,
+  ServedBy,
 } from '../../calls/key-value.ts';
 import { storedResult, unexpected, withKeyText, withText } from '../../calls/boundary/results.ts';
 import type { AskForPage, Scanned } from './scan.ts';
@@ -77,9 +79,14 @@ async function* scan(
   }
 }
 
+/** The answer to a query, with the node that served it. */
+export type Answered<Type> = Omit<Extract<OperationResult, { type: Type }>, 'served'> & { readonly served: ServedBy };
+
 export interface Source {
   readonly groups: readonly GroupId[];
   readonly ask: AskForPage;
+  /** Asks a group. `type` is that of the answer. The request keeps no process alive, and does not delay a close. */
+  readonly query: <Type extends Answer['type']>(group: GroupId, query: Query, type: Type) => Promise<Answered<Type>>;
   readonly snapshot?: Pick<ClusterSnapshot, 'keepAlive' | 'release'> & {
     get(key: Uint8Array): Promise<GetResult | undefined>;
   };
@@ -88,12 +95,12 @@ export interface Source {
 export async function sourceOf(context: ClientContext, options: RangeOptions): Promise<Source> {
   if (wantsSnapshot(options)) return snapshotSource(context, options);
   const freshness = checkLevel(options);
-  const ask: AskForPage = async (group, query) => {
-    const { reply } = await context.submit(query, options, freshness, group);
-    if (reply.type !== 'page') throw unexpected(reply);
-    return { ...reply, served: context.servedBy(reply, group, options) };
+  const query: Source['query'] = async (group, asked, type) => {
+    const { reply } = await context.submit(asked, options, freshness, group);
+    if (reply.type !== type) throw unexpected(reply);
+    return answered(context, reply, group, options);
   };
-  return { groups: await context.dataGroups(options), ask };
+  return { groups: await context.dataGroups(options), ask: (group, asked) => query(group, asked, 'page'), query };
 }
 
 async function snapshotSource(context: ClientContext, options: CallOptions): Promise<Source> {
@@ -103,10 +110,12 @@ async function snapshotSource(context: ClientContext, options: CallOptions): Pro
     waitsBehindOwnPages: options.timeoutMs === undefined,
   });
   const snapshot = await runReads(context, opening, options);
-  const ask: AskForPage = async (group, query) => {
-    const page = await toPromise(snapshot.page(group, query), options.signal, 'the read', context.timeoutOf(options));
-    return { ...page, served: context.servedBy({ ...page, type: 'page' }, group, options) };
+  const query: Source['query'] = async (group, asked, type) => {
+    const reading = snapshot.ask(group, asked, type);
+    const reply = await toPromise(reading, options.signal, 'the read', context.timeoutOf(options));
+    return answered(context, reply as OperationResult, group, options);
   };
+  const ask: AskForPage = (group, asked) => query(group, asked, 'page');
   const get = async (key: Uint8Array): Promise<GetResult | undefined> => {
     const read = await toPromise(snapshot.get(key), options.signal, 'the read', context.timeoutOf(options));
     const reply = { ...read, type: 'value' } as const;
@@ -118,5 +127,14 @@ async function snapshotSource(context: ClientContext, options: CallOptions): Pro
     removeListener();
     snapshot.release();
   }
-  return { groups: snapshot.groups, ask, snapshot: { get, keepAlive: () => snapshot.keepAlive(), release } };
+  return { groups: snapshot.groups, ask, query, snapshot: { get, keepAlive: () => snapshot.keepAlive(), release } };
+}
+
+function answered<Type>(
+  context: ClientContext,
+  reply: OperationResult,
+  group: GroupId,
+  options: CallOptions,
+): Answered<Type> {
+  return { ...(reply as Extract<OperationResult, { type: Type }>), served: context.servedBy(reply, group, options) };
 }

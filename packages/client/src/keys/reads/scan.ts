@@ -16,34 +16,39 @@ export interface PartOfRange {
   readonly likelyKeys?: number | undefined;
 }
 
+/** What the merge needs of a page's entry. */
+type Keyed = Pick<PageEntry, 'key'>;
+
 /** A page of one group, with the node that served it. */
-export interface GroupPage extends Page {
+export interface GroupPage<Entry extends Keyed = PageEntry> extends Omit<Page, 'entries'> {
+  readonly entries: readonly Entry[];
   readonly served: ServedBy;
 }
 
-export type AskForPage = (group: GroupId, query: ScanQuery) => Promise<GroupPage>;
+export type AskForPage<Entry extends Keyed = PageEntry> = (
+  group: GroupId,
+  query: ScanQuery,
+) => Promise<GroupPage<Entry>>;
 
 /** The size of each group's first page. It is small, because most ranges are short and every group is asked. */
 const FIRST_PAGE_KEYS = 100;
 
-export interface Scanned extends PageEntry {
-  readonly served: ServedBy;
-}
+export type Scanned<Entry extends Keyed = PageEntry> = Entry & { readonly served: ServedBy };
 
 /** A cursor over one group's keys in the range, which fetches them page by page. */
-class Part {
+class Part<Entry extends Keyed> {
   readonly #group: GroupId;
-  readonly #ask: AskForPage;
+  readonly #ask: AskForPage<Entry>;
   readonly #wanted: PartOfRange;
   readonly #detail: ScanDetail;
   #left: KeyRange | undefined;
   #keysMax: number;
-  #page: GroupPage | undefined;
+  #page: GroupPage<Entry> | undefined;
   #place = 0;
   /** The page's keys as strings, which compare in byte order. */
   #names: readonly string[] = [];
 
-  constructor(group: GroupId, ask: AskForPage, wanted: PartOfRange, detail: ScanDetail) {
+  constructor(group: GroupId, ask: AskForPage<Entry>, wanted: PartOfRange, detail: ScanDetail) {
     this.#group = group;
     this.#ask = ask;
     this.#wanted = wanted;
@@ -64,7 +69,7 @@ class Part {
   }
 
   /** Fetches the next page. Returns undefined after the last one. */
-  async nextPage(): Promise<GroupPage | undefined> {
+  async nextPage(): Promise<GroupPage<Entry> | undefined> {
     if (this.#left === undefined) return undefined;
     const { start, end } = this.#left;
     const { reverse } = this.#wanted;
@@ -85,7 +90,7 @@ class Part {
     return page;
   }
 
-  take(): Scanned | undefined {
+  take(): Scanned<Entry> | undefined {
     const entry = this.#page?.entries[this.#place];
     this.#place += 1;
     return entry && this.#page && { served: this.#page.served, ...entry };
@@ -93,12 +98,12 @@ class Part {
 }
 
 /** Yields each key of the range once, in order. */
-export async function* scanGroups(
+export async function* scanGroups<Entry extends Keyed>(
   groups: readonly GroupId[],
-  ask: AskForPage,
+  ask: AskForPage<Entry>,
   wanted: PartOfRange,
   detail: ScanDetail,
-): AsyncGenerator<Scanned, void, undefined> {
+): AsyncGenerator<Scanned<Entry>, void, undefined> {
   const parts = groups.map((group) => new Part(group, ask, wanted, detail));
   const isBefore = (a: string, b: string): boolean => a < b !== wanted.reverse;
   for (let left = wanted.limit; left > 0; left -= 1) {
@@ -109,7 +114,7 @@ export async function* scanGroups(
       empty = empty.filter((part) => part.isEmpty)
     )
       await Promise.all(empty.map((part) => part.nextPage()));
-    let next: Part | undefined;
+    let next: Part<Entry> | undefined;
     for (const part of parts)
       if (part.first !== undefined && (next?.first === undefined || isBefore(part.first, next.first))) next = part;
     const entry = next?.take();

@@ -99,20 +99,55 @@ export function idempotencyKeyExpiryMs(key: unknown): number {
   return createdAtMs + LIFETIME_MS;
 }
 
+const AS_GIVEN = Symbol('asGiven');
+
+/** The values that a caller gave, by the position of their check or operation in the command. */
+export interface GivenValues {
+  readonly checks: readonly (Uint8Array | undefined)[];
+  readonly operations: readonly (Uint8Array | undefined)[];
+}
+
+/**
+ * Returns the options of a write whose command holds other values than the caller gave. A bucket adds defaults, which
+ * may be random, and properties of the stored record, so a repeat is recognized by the given values.
+ */
+export function withGivenValues<Options extends IdempotencyOptions>(options: Options, given: GivenValues): Options {
+  return options.idempotencyKey === undefined ? options : { ...options, [AS_GIVEN]: given };
+}
+
+function asGiven(command: Command, { checks, operations }: GivenValues): Command {
+  if (command.type === 'put') return { ...command, value: operations[0] ?? command.value };
+  if (command.type === 'cas-version') return { ...command, next: operations[0] ?? command.next };
+  if (command.type === 'cas')
+    return { ...command, expected: checks[0] ?? command.expected, next: operations[0] ?? command.next };
+  if (command.type !== 'atomic') return command;
+  const withValues = <Step>(steps: readonly Step[], values: GivenValues['checks']): Step[] =>
+    steps.map((step, at) => (values[at] === undefined ? step : { ...step, value: values[at] }));
+  return {
+    ...command,
+    checks: withValues(command.checks, checks),
+    operations: withValues(command.operations, operations),
+  };
+}
+
 /**
  * Returns the digests of a write's idempotency key and request, if it has a key. `request` is the command, or the
  * arguments of a call whose command depends on what it has read.
  */
 export function idempotencyOf(
-  { idempotency, idempotencyKey, isFirstAttempt }: IdempotencyOptions,
+  options: IdempotencyOptions & { readonly [AS_GIVEN]?: GivenValues },
   request: Command | readonly Uint8Array[],
   scope: KeyScope,
 ): Idempotency | undefined {
+  const { idempotency, idempotencyKey, isFirstAttempt } = options;
   if (idempotencyKey === undefined) return idempotency;
+  const given = options[AS_GIVEN];
+  const bytesOf = (command: Command): Uint8Array =>
+    encodeCommands([{ sequence: 1, command: given === undefined ? command : asGiven(command, given) }]).bytes;
   const expiresAtMs = idempotencyKeyExpiryMs(idempotencyKey);
   return {
     key: digestOfKey(idempotencyKey, scope),
-    fingerprint: digestOf('type' in request ? [encodeCommands([{ sequence: 1, command: request }]).bytes] : request),
+    fingerprint: digestOf('type' in request ? [bytesOf(request)] : request),
     expiresAtMs: isFirstAttempt === true ? undefined : expiresAtMs,
   };
 }

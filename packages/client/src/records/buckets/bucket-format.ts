@@ -1,17 +1,24 @@
 /**
  * How a bucket maps its keys and values to stored ones: the prefix, the codec, the schema and the default TTL.
  *
- * Invariant: a value is stored as the schema's input, so that a schema with transforms accepts what it reads back.
+ * Invariant: a value is stored as the schema's input, so that a schema with transforms accepts what it reads back. What
+ * a write adds to the input, the defaults and the stripped properties, leaves the schema's output as it is.
  */
 import type { Expiry, Versioned } from '@kvorum/common';
 import { NO_EXPIRY } from '@kvorum/common';
 import { badArgument, checkOptions, keyBytes, valueBytes } from '../../calls/options/arguments.ts';
 import { checkExpiry } from '../../keys/writes/write-options.ts';
+import type { Addition, Validating, ValueForms } from './additions.ts';
+import { outputOf, runValidating } from './additions.ts';
 import type { Bucket, BucketEntry, BucketOptions } from './buckets.ts';
 import type { Codec } from './codecs.ts';
 import { json } from './codecs.ts';
 import { InvalidValueError } from './invalid-value-error.ts';
+import { filledIn, withDefaults } from './schema-defaults.ts';
 import type { SchemaResult, StandardSchema } from './standard-schema.ts';
+import type { StrippedProperties } from './stripped-properties.ts';
+import { withStripped } from './stripped-properties.ts';
+import { sampleDefaults } from './varying-defaults.ts';
 import type { KeyScope } from '../../calls/options/key-scope.ts';
 import { isLink, LARGE_REDIS_VALUE, storedValueOf } from '../../calls/boundary/large-redis-values.ts';
 
@@ -21,9 +28,10 @@ export type FormatOptions<Output> = BucketOptions & {
 };
 
 export interface Prepared {
-  readonly bytes: Uint8Array;
-  /** Set if the schema is asynchronous. The write must wait for it; it may also be abandoned. */
-  readonly validation: Promise<unknown> | undefined;
+  /** The value as the caller gave it. */
+  readonly given: Uint8Array;
+  /** The value to store. It is a promise if the schema is asynchronous; that promise may be abandoned. */
+  readonly stored: Uint8Array | Promise<Uint8Array>;
 }
 
 export class BucketFormat<Output> {
@@ -35,6 +43,8 @@ export class BucketFormat<Output> {
   readonly onInvalid: NonNullable<BucketOptions['onInvalid']>;
   readonly #codec: Codec<unknown>;
   readonly #schema: StandardSchema<unknown, Output> | undefined;
+  /** The fields with a default that the schema is known to read from its input. */
+  readonly #inputFields = new Set<string>();
 
   constructor(name: string, options: FormatOptions<Output>, scope: KeyScope) {
     const {
@@ -79,13 +89,44 @@ export class BucketFormat<Output> {
     return fullKey.slice(this.prefix.length);
   }
 
-  /** Validates and encodes a value at once, so that the caller may change it afterwards. */
-  prepare(key: string, value: unknown): Prepared {
+  get hasSchema(): boolean {
+    return this.#schema !== undefined;
+  }
+
+  /**
+   * Validates and encodes a value at once, so that the caller may change it afterwards. `stripped` belongs to the
+   * record that the value replaces.
+   */
+  prepare(key: string, value: unknown, stripped?: StrippedProperties): Prepared {
     this.fullKey(key);
     const checked = this.#validate(key, value);
-    const validation = checked instanceof Promise ? checked : undefined;
-    validation?.catch(() => undefined);
-    return { bytes: this.encode(key, value), validation };
+    if (checked instanceof Promise) checked.catch(() => undefined);
+    const given = this.encode(key, value);
+    if (!this.hasSchema) return { given, stored: given };
+    const stored = runValidating(this.#complete(key, value, given, checked, stripped?.missingFrom(value) ?? []));
+    if (stored instanceof Promise) stored.catch(() => undefined);
+    return { given, stored };
+  }
+
+  /** Like `prepare`, but validates the value as a reader will see it, and also returns what that reader gets. */
+  async prepareAsRead(
+    key: string,
+    value: unknown,
+    stripped: StrippedProperties | undefined,
+  ): Promise<{ stored: Uint8Array; output: Output }> {
+    const given = this.encode(key, value);
+    const missing = stripped?.missingFrom(value) ?? [];
+    const checked = this.decode(key, given);
+    const stored = this.hasSchema ? await runValidating(this.#complete(key, value, given, checked, missing)) : given;
+    return { stored, output: (await (stored === given ? checked : this.decode(key, stored))).value };
+  }
+
+  formsOf(key: string): ValueForms {
+    return {
+      encode: (value) => this.encode(key, value),
+      decode: (bytes) => this.#guarded(key, undefined, () => this.#codec.decode(new Uint8Array(bytes))),
+      validate: (value) => this.#validate(key, value),
+    };
   }
 
   encode(key: string, value: unknown): Uint8Array {
@@ -101,7 +142,13 @@ export class BucketFormat<Output> {
   /** `stored` is undefined for bytes that are about to be written. */
   async decode(key: string, bytes: Uint8Array, stored?: Versioned): Promise<{ value: Output }> {
     const decoded = this.#guarded(key, stored, () => this.#codec.decode(bytes));
-    return this.#validate(key, decoded, stored);
+    const checked = this.#validate(key, decoded, stored);
+    const schema = this.#schema;
+    if (schema === undefined || stored === undefined) return checked;
+    const output = checked instanceof Promise ? await checked : checked;
+    const filled = filledIn(decoded, output.value);
+    if (filled.length > 0) sampleDefaults(this.formsOf(key), { schema, bucket: this.name, key, bytes, filled });
+    return output;
   }
 
   async entryOf(key: string, stored: Versioned): Promise<BucketEntry<Output>> {
@@ -128,6 +175,26 @@ export class BucketFormat<Output> {
   skip(error: InvalidValueError): void {
     if (this.onInvalid === 'throw') throw error;
     this.report(error);
+  }
+
+  /** Adds the defaults and the `missing` properties to `given`, which encodes `value`. */
+  *#complete(
+    key: string,
+    value: unknown,
+    given: Uint8Array,
+    checked: { value: Output } | Promise<{ value: Output }>,
+    missing: readonly Addition[],
+  ): Validating<Uint8Array> {
+    const forms = this.formsOf(key);
+    let output: unknown = (yield checked).value;
+    let filled = filledIn(checked instanceof Promise ? forms.decode(given) : value, output);
+    // The output may share objects with the caller's value, which may have changed during an asynchronous validation.
+    if (checked instanceof Promise && filled.length > 0) {
+      output = yield* outputOf(forms, given);
+      filled = filledIn(forms.decode(given), output);
+    }
+    const bytes = yield* withDefaults(forms, { bytes: given, output, filled }, this.#inputFields);
+    return yield* withStripped(forms, bytes, missing);
   }
 
   #validate(key: string, value: unknown, stored?: Versioned): { value: Output } | Promise<{ value: Output }> {

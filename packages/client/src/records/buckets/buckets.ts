@@ -48,8 +48,8 @@ export interface BucketOptions<Value = unknown> {
 /** Options of a bucket with a schema. */
 export interface SchemaBucketOptions<Output, Input> extends BucketOptions<unknown> {
   /**
-   * Validates each value before it is written and after it is read. The bucket stores the input as it was given, and
-   * reads return the schema's output.
+   * Validates each value before it is written and after it is read. The bucket stores the input with the defaults
+   * that the schema filled in, and reads return the schema's output.
    */
   readonly schema: StandardSchema<Input, Output>;
 }
@@ -92,9 +92,34 @@ export interface BucketScanOptions extends ScanOptions {
   readonly cursor?: string | undefined;
 }
 
+/** Options of `page`, besides those that select the records. */
+export interface PageOptions {
+  /** Returns the records in descending order. Default: false. */
+  readonly reverse?: boolean | undefined;
+  /** The maximum number of records on the page, at least 1. Default: 100. */
+  readonly limit?: number | undefined;
+  /**
+   * The `cursor` of the previous page. The options that select and order the records must be the same as for that page.
+   * Default, also for `null`: the first page.
+   */
+  readonly cursor?: string | null | undefined;
+}
+
+/** The result of `page`. */
+export interface RecordPage<Value> {
+  /** The records of this page, in order. */
+  readonly records: BucketResult<Value>[];
+  /**
+   * The cursor of the next page, or `undefined` on the last page. It is safe to give to a browser: it is URL-safe,
+   * shows no key or value, and works only for the same query on the same cluster.
+   */
+  readonly cursor: string | undefined;
+}
+
 /**
- * The condition of a bucket's `cas`. `expected` is encoded and compared byte by byte, so the order of JSON properties
- * matters; prefer `expectedVersion`. `undefined` and version 0 require an absent key.
+ * The condition of a bucket's `cas`. With a schema, `expected` is compared by the schema's output. Without one, it is
+ * encoded and compared byte by byte, so the order of JSON properties matters. `undefined` and version 0 require an
+ * absent key.
  */
 export type BucketExpectation<Value> = { readonly expectedVersion: Version } | { readonly expected: Value | undefined };
 
@@ -236,7 +261,8 @@ export interface Bucket<Output = unknown, Input = Output> {
    * Compare-and-swap: atomically writes `next` if the key matches `expectation`. A mismatch is not an error. The
    * bucket's TTL applies as in {@link Bucket.put}.
    *
-   * `expected` is compared by its encoded bytes, in which the order of properties matters, so prefer `expectedVersion`.
+   * With a schema, the call first reads the record, and keeps the stored properties that the schema strips. Without
+   * one, `expected` is compared by its encoded bytes, in which the order of properties matters.
    *
    * @returns `applied: true` with the new version, or `applied: false` with the key's current value and version.
    * @throws An {@link InvalidValueError} if `expected` cannot be encoded, or if `next` or the value found by a mismatch
@@ -251,7 +277,7 @@ export interface Bucket<Output = unknown, Input = Output> {
   /**
    * Replaces a value by a function of it, in a transaction; `change` runs again after a conflict. The key keeps its
    * TTL or lease, unless the options or the bucket set one; with `keepTtl`, that TTL applies only to a new key. A
-   * client runs its updates of one key in call order.
+   * client runs its updates of one key in call order. Stored properties that the schema strips are kept.
    *
    * @param change - Returns the new value, or {@link DELETE} to delete the key. For an absent key it receives
    *   `undefined`, and may return `undefined` to leave the key absent.
@@ -302,6 +328,12 @@ export interface Bucket<Output = unknown, Input = Output> {
    *   is `skip` or a function.
    */
   scan(options?: BucketScanOptions): AsyncIterableIterator<BucketResult<Output>>;
+  /**
+   * Reads one page of what `scan` returns, and a cursor for the next page.
+   *
+   * @throws `bad-request` for a cursor that this query has not returned.
+   */
+  page(options?: BucketRangeOptions & PageOptions): Promise<RecordPage<Output>>;
   /** Iterates over the bucket's keys. It reads no values, so it includes the keys whose values are invalid. */
   keys(options?: BucketScanOptions): AsyncIterableIterator<Omit<BucketResult<Output>, 'value'>>;
   /** Counts the bucket's keys. It reads no values, so it includes the keys whose values are invalid. */

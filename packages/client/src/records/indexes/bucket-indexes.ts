@@ -9,8 +9,8 @@
  * 3. An entry proves nothing. Its user reads the record and computes its position again, so a stale entry is
  *    harmless.
  * 4. An entry is deleted, or given to another record, only by a transaction that has read its record and has found, or
- *    made, the entry stale.
- * 5. The entry of a unique value has one key, which every claim reads and writes, so at most one claim commits.
+ *    made, the entry stale. From cluster version 8, the servers also delete an entry that has left its record's list.
+ * 5. The entry of a unique value has one key, which every claim checks and writes, so at most one claim commits.
  * 6. `touch` and `persist` leave a record's version, so they also write its stamp. A transaction that copies a
  *    record's TTL to an entry reads the stamp first, and so conflicts with them.
  */
@@ -18,11 +18,13 @@ import type { BucketFormat } from '../buckets/bucket-format.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import { badRequest, describe } from '../../calls/options/arguments.ts';
 import { IndexKeys } from './index-keys.ts';
-import type { IndexDefinition } from './indexes.ts';
+import type { Definition } from './stored-index.ts';
 import { StoredIndex } from './stored-index.ts';
 import { UnbuiltIndex } from './unbuilt-index.ts';
 
-const SHAPE = 'write indexes: { NAME: { key: (value) => ..., unique: true } }, where unique is optional';
+const SHAPE =
+  'write indexes: { NAME: { key: (value) => ..., unique: true } }, where unique is optional, ' +
+  'and keys takes the place of key for several values per record';
 
 export class BucketIndexes<Output = unknown> {
   readonly format: BucketFormat<Output>;
@@ -52,7 +54,7 @@ export function indexNamed<Output>(indexes: BucketIndexes<Output> | undefined, n
   throw badRequest(`the bucket has no index that is named by ${describe(name)}; ${remedy}`);
 }
 
-function checkDefinitions(definitions: unknown): [string, IndexDefinition<never>][] {
+function checkDefinitions(definitions: unknown): [string, Definition][] {
   const refusal = (cause: string) => badRequest(`bucket() has no option "indexes" ${cause}; ${SHAPE}`);
   if (!isPlainObject(definitions)) throw refusal(`that takes ${describe(definitions)}`);
   return Object.entries(definitions).map(([name, definition]) => {
@@ -61,10 +63,11 @@ function checkDefinitions(definitions: unknown): [string, IndexDefinition<never>
   });
 }
 
-function isDefinition(given: unknown): given is IndexDefinition<never> {
+function isDefinition(given: unknown): given is Definition {
   if (!isPlainObject(given)) return false;
-  const { key, unique = false, ...others } = given;
-  return typeof key === 'function' && typeof unique === 'boolean' && Object.keys(others).length === 0;
+  const { key, keys, unique = false, ...others } = given;
+  const hasOneFunction = typeof (key ?? keys) === 'function' && (key === undefined || keys === undefined);
+  return hasOneFunction && typeof unique === 'boolean' && Object.keys(others).length === 0;
 }
 
 function isPlainObject(given: unknown): given is Record<string, unknown> {

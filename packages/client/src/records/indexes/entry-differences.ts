@@ -10,15 +10,19 @@ const CELLS = 2 ** 16;
 
 export class EntryDifferences {
   readonly #cells = new BigUint64Array(CELLS);
+  #nonZeroCells = 0;
 
   /** Call it once if a record needs the entry, and once if the entry is stored. */
   toggle(entryKey: string, holder: string): void {
     const { cell, bits } = fingerprintOf(entryKey, holder);
-    this.#cells[cell] = (this.#cells[cell] as bigint) ^ bits;
+    const before = this.#cells[cell] as bigint;
+    this.#cells[cell] = before ^ bits;
+    if (before === 0n) this.#nonZeroCells += 1;
+    if (before === bits) this.#nonZeroCells -= 1;
   }
 
   get isEmpty(): boolean {
-    return this.#cells.every((bits) => bits === 0n);
+    return this.#nonZeroCells === 0;
   }
 
   /** True for each missing or stale entry, and for the entries that share its cell. */

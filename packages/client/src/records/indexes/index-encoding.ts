@@ -37,7 +37,16 @@ export const HEAD_LENGTH = 512;
 export const SHORTENED_LENGTH_MAX = HEAD_LENGTH + 64;
 
 const SIGN_BIT = 1n << 63n;
+const NUMBER_DIGITS = 16;
 const BIGINT_LENGTH_DIGITS = 8;
+const TYPES: Readonly<Record<string, string>> = {
+  b: 'boolean',
+  d: 'date',
+  i: 'bigint',
+  n: 'number',
+  s: 'string',
+  t: 'tuple',
+};
 
 /** Throws a `TypeError` for a value that an index cannot hold. */
 export function encodeValue(value: unknown): string {
@@ -62,6 +71,50 @@ export function shortened(encoded: string): string {
   return encoded.slice(0, HEAD_LENGTH) + createHash('sha256').update(encoded).digest('hex');
 }
 
+/** A value, or a part of a tuple, within an encoding. */
+export interface EncodedPart {
+  readonly type: string;
+  /** The index of its first character, which stands for its type. */
+  readonly start: number;
+}
+
+/**
+ * Parses the value at the start of a position, a bound or a prefix. A tuple counts as a part, before its own parts.
+ * `end` is the value's length, or that of the text if the value is incomplete.
+ */
+export function parseValue(encoded: string): { readonly parts: EncodedPart[]; readonly end: number } {
+  const isTuple = encoded.startsWith(TUPLE_START);
+  const parts: EncodedPart[] = [];
+  let at = 0;
+  do {
+    const type = TYPES[encoded.charAt(at)];
+    if (type === undefined) break;
+    parts.push({ type, start: at });
+    at = endOfPart(encoded, at);
+  } while (isTuple);
+  const isComplete = parts.length > 0 && (!isTuple || encoded[at] === TUPLE_END);
+  return { parts, end: isComplete ? Math.min(at + (isTuple ? TUPLE_END.length : 0), encoded.length) : encoded.length };
+}
+
+function endOfPart(encoded: string, start: number): number {
+  switch (encoded.charAt(start)) {
+    case TUPLE_START:
+      return start + TUPLE_START.length;
+    case 'b':
+      return start + 'b0'.length;
+    case 's':
+      return encoded.indexOf(TEXT_END, start) + 1 || encoded.length;
+    case 'i': {
+      const digitsStart = start + 'i0'.length + BIGINT_LENGTH_DIGITS;
+      const length = encoded.slice(start + 'i0'.length, digitsStart);
+      const digits = Number.parseInt(encoded[start + 1] === '0' ? inverted(length) : length, 16);
+      return digitsStart + (digits > 0 ? digits : 0);
+    }
+    default:
+      return start + 'n'.length + NUMBER_DIGITS;
+  }
+}
+
 function encodeScalar(value: unknown): string {
   if (typeof value === 'string') return `s${encodeText(value)}`;
   if (typeof value === 'boolean') return value ? 'b1' : 'b0';
@@ -84,7 +137,7 @@ function escapeCharacter(character: string): string {
 function encodeNumber(value: number): string {
   const view = new DataView(new ArrayBuffer(8));
   view.setFloat64(0, Math.abs(value));
-  const digits = hex(view.getBigUint64(0) | SIGN_BIT, 16);
+  const digits = hex(view.getBigUint64(0) | SIGN_BIT, NUMBER_DIGITS);
   return value < 0 ? inverted(digits) : digits;
 }
 

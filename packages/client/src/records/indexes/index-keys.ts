@@ -5,8 +5,9 @@
  * They replace that prefix from its last slash on, so a token or quota for a shorter prefix covers them too.
  *
  * Each key begins with the stored prefix without its last slash, and `#index#`. The rest is:
- * - For a marker: `u` for a unique index or `n` for another, and the index's name as text (index-encoding.ts). The
- *   value is `building` or `built`.
+ * - For a marker: `u` for a unique index or `n` for another, `*` if it is declared with `keys`, and the index's name as
+ *   text (index-encoding.ts). The value is `building` or `built`. Declarations of different kinds are therefore
+ *   different indexes, even under one name.
  * - For an entry: the same, and the record's position. The value is the record's key.
  * - For a stamp: `x`, the SHA-256 of the record's stored key, `.` and a number. The value is empty. `touch` and
  *   `persist` write the stamp, which lives ten minutes. Its number is the lowest that routes it to the record's
@@ -16,12 +17,14 @@
  * 512 characters is stored as its first 512 and the SHA-256 of the whole. Digests are lowercase hexadecimal.
  */
 import { createHash } from 'node:crypto';
-import type { Layout } from '@kvorum/common';
+import type { Layout, Versioned } from '@kvorum/common';
 import { defaultLimits, encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
+import { textDecoder } from '../../calls/boundary/results.ts';
 import { encodeText, SHORTENED_LENGTH_MAX } from './index-encoding.ts';
 
 const UNIQUE = 'u';
 const NOT_UNIQUE = 'n';
+const MULTI_VALUED = '*';
 const STAMP = 'x';
 const NEVER_WRITTEN = 'y';
 const MARKER_BYTES_MAX = defaultLimits.keyBytesMax - SHORTENED_LENGTH_MAX;
@@ -31,6 +34,11 @@ const INDEX_KEY = /#index#(?:[nu][^,/]*,[^/]*|x[\da-f]{64}\.\d*)$/;
 /** The tries per group to find a key beside another. They all fail only if a tag in the bucket's name routes both. */
 const TRIES_PER_GROUP = 32;
 
+interface IndexKind {
+  readonly isUnique: boolean;
+  readonly isMultiValued: boolean;
+}
+
 export class IndexKeys {
   readonly #root: string;
 
@@ -39,12 +47,19 @@ export class IndexKeys {
   }
 
   /** The key of an index's marker, which is also the prefix of its entries. */
-  marker(name: string, isUnique: boolean): string {
-    const marker = this.#root + (isUnique ? UNIQUE : NOT_UNIQUE) + encodeText(name);
+  marker(name: string, kind: IndexKind): string {
+    const marker = this.#markerOf(name, kind);
     const bytes = Buffer.byteLength(marker);
     if (bytes <= MARKER_BYTES_MAX) return marker;
     const cause = `the names of the namespace, the bucket and an index take ${bytes} bytes in the index's keys`;
     throw new KvorumError('too-large', `${cause}; shorten them to ${MARKER_BYTES_MAX}`, { reason: 'key-size' });
+  }
+
+  /** The markers that an index with this name may have, one for each kind. */
+  markersNamed(name: string): string[] {
+    return [true, false].flatMap((isUnique) =>
+      [false, true].map((isMultiValued) => this.#markerOf(name, { isUnique, isMultiValued })),
+    );
   }
 
   /** The key that `touch` and `persist` write, because they do not change the version of the record. */
@@ -57,6 +72,15 @@ export class IndexKeys {
   neverWritten(layout: Layout, neighbour: Uint8Array): string {
     return keyBeside(layout, neighbour, this.#root + NEVER_WRITTEN);
   }
+
+  #markerOf(name: string, { isUnique, isMultiValued }: IndexKind): string {
+    return this.#root + (isUnique ? UNIQUE : NOT_UNIQUE) + (isMultiValued ? MULTI_VALUED : '') + encodeText(name);
+  }
+}
+
+/** The key of the record that an entry names. */
+export function holderIn(entry: Versioned): string {
+  return textDecoder.decode(entry.value);
 }
 
 /** Whether a key within a bucket belongs to the indexes of a nested bucket, and so is no record. */

@@ -1,8 +1,9 @@
 /**
  * The public interface of a bucket's indexes.
  */
-import type { Bucket, BucketEntry, BucketResult } from '../buckets/buckets.ts';
+import type { Bucket, BucketEntry, BucketResult, PageOptions, RecordPage } from '../buckets/buckets.ts';
 import type { CallOptions, GetManyOptions } from '../../calls/key-value.ts';
+import type { ReindexProgress } from './reindex-progress.ts';
 
 /** A value that is not a tuple. Values of different types are never equal, not even `1` and `1n`. */
 export type IndexScalar = string | number | bigint | boolean | Date;
@@ -19,20 +20,47 @@ export interface IndexDefinition<Value> {
   readonly key: (
     value: Value,
   ) => IndexScalar | null | undefined | readonly [] | readonly (IndexScalar | null | undefined)[];
+  /** Only a {@link MultiValueIndexDefinition} has this member. */
+  readonly keys?: undefined;
   /** Whether a write is refused if another record has the same value. Default: false. */
   readonly unique?: boolean | undefined;
 }
 
+/**
+ * Declares an index in which a record has several values, such as its tags. It is another index than one that was
+ * declared with `key` under the same name.
+ */
+export interface MultiValueIndexDefinition<Value> {
+  /**
+   * Computes the indexed values of a record, as an array or a set. Each element is what `key` would return, and equal
+   * elements count once. A record has at most 1,000 values, whose entries take at most 128 KiB.
+   */
+  readonly keys: (
+    value: Value,
+  ) =>
+    | readonly ReturnType<IndexDefinition<Value>['key']>[]
+    | ReadonlySet<ReturnType<IndexDefinition<Value>['key']>>
+    | null
+    | undefined;
+  /** Only an {@link IndexDefinition} has this member. */
+  readonly key?: undefined;
+  /** Whether a write is refused if another record has one of the values. Default: false. */
+  readonly unique?: boolean | undefined;
+}
+
 /** The option `indexes` of {@link Client.bucket}: the definitions by name. */
-export type IndexDefinitions<Value> = Readonly<Record<string, IndexDefinition<Value>>>;
+export type IndexDefinitions<Value> = Readonly<
+  Record<string, IndexDefinition<Value> | MultiValueIndexDefinition<Value>>
+>;
 
 /** The values that an index with this definition holds. */
-export type IndexValueOf<Definition> =
-  Definition extends Readonly<Record<'key', (value: never) => infer Result>>
-    ? Result extends readonly unknown[]
-      ? { readonly [Part in keyof Result]: NonNullable<Result[Part]> }
-      : NonNullable<Result>
-    : never;
+export type IndexValueOf<Definition> = Definition extends
+  | Readonly<Record<'key', (value: never) => infer Result>>
+  | Readonly<Record<'keys', (value: never) => Iterable<infer Result> | null | undefined>>
+  ? Result extends readonly unknown[]
+    ? { readonly [Part in keyof Result]: NonNullable<Result[Part]> }
+    : NonNullable<Result>
+  : never;
 
 /** The names of the indexes that may be unique. */
 export type UniqueIndexName<Indexes> = string &
@@ -57,8 +85,13 @@ export interface IndexPageOptions extends GetManyOptions {
   readonly cursor?: string | undefined;
 }
 
-/** Options of an index's `scan`. The conditions combine; without any, the scan covers the whole index. */
-export interface IndexScanOptions<Key = IndexValue> extends IndexPageOptions {
+/**
+ * Selects the records of an index. The conditions combine; without any, they select the whole index. A prefix or bound
+ * is refused with `bad-request` if the index holds values, but none of its type.
+ */
+export interface IndexRangeOptions<Key = IndexValue> extends GetManyOptions {
+  /** Selects the records that have this value. `undefined` is refused, so that a missing value does not select all. */
+  readonly value?: Key;
   /** Selects the strings that start with this text, or the tuples that start with these parts. */
   readonly prefix?: (Key extends string ? string : Key extends readonly unknown[] ? Partial<Key> : never) | undefined;
   /** The lower bound, inclusive. */
@@ -67,15 +100,18 @@ export interface IndexScanOptions<Key = IndexValue> extends IndexPageOptions {
   readonly to?: IndexBound<Key> | undefined;
 }
 
+/** Options of an index's `scan`. */
+export interface IndexScanOptions<Key = IndexValue> extends IndexRangeOptions<Key>, IndexPageOptions {}
+
 /** A record that an index has returned. */
 export interface IndexResult<Value> extends BucketResult<Value> {
-  /** The record's position in the index, for the option `cursor`. */
+  /** The record's position in the index, for the option `cursor`. Unlike a page's, it shows the value. */
   readonly cursor: string;
 }
 
 /**
- * Finds the records of a bucket by an indexed value. Each method rejects with `index-not-built` if the bucket had
- * records before the index, until {@link IndexedBucket.reindex} has finished.
+ * Finds the records of a bucket by an indexed value, whoever has written them. Each method rejects with
+ * `index-not-built` if the bucket had records before the index, until {@link IndexedBucket.reindex} has finished.
  */
 export interface BucketIndex<Output, Key = IndexValue> {
   /** Reads the records that have a value, in the order of their keys. It has the guarantees of `scan`. */
@@ -88,12 +124,25 @@ export interface BucketIndex<Output, Key = IndexValue> {
    *   is `skip` or a function.
    */
   scan(options?: IndexScanOptions<Key>): AsyncIterableIterator<IndexResult<Output>>;
+  /**
+   * Reads one page of what `scan` returns, and a cursor for the next page. A record with several values in the range is
+   * on one page only.
+   *
+   * @throws `bad-request` for a cursor that this query has not returned, or that is no longer valid.
+   */
+  page(options?: IndexRangeOptions<Key> & PageOptions): Promise<RecordPage<Output>>;
+  /**
+   * Counts the records that `scan` would return. Where it can, it trusts the writer of a record and reads no value, so
+   * it may include records that this bucket's schema rejects.
+   */
+  count(options?: IndexRangeOptions<Key>): Promise<number>;
 }
 
 /** An index in which at most one record has each value. */
 export interface UniqueBucketIndex<Output, Key = IndexValue> extends BucketIndex<Output, Key> {
   /**
-   * Reads the record that has a value. The read is linearizable, unless `level` is weaker.
+   * Reads the record that has a value. The read is linearizable, unless `level` is weaker. If a writer without the
+   * index has stored a duplicate, it returns the first holder.
    *
    * @returns The record, or `undefined` if no record has the value.
    * @throws An {@link InvalidValueError} if the record fails the codec, the schema or the index's function.
@@ -114,6 +163,8 @@ export interface TransactionIndex<Output, Key = IndexValue> {
 export interface ReindexOptions extends CallOptions {
   /** The names of stored indexes to delete. An index stays if the bucket declares it. Default: none. */
   readonly drop?: readonly string[] | undefined;
+  /** Called after each batch of records. The run waits for a promise that it returns, and ends if it throws. */
+  readonly onProgress?: ((progress: ReindexProgress) => unknown) | undefined;
 }
 
 /** The result of {@link IndexedBucket.reindex}. */
@@ -133,8 +184,7 @@ export interface ReindexResult {
  * {@link UniqueViolationError} if another record has its value in a unique index, and with an {@link InvalidValueError}
  * if the function of an index throws. Nothing is written in these cases.
  *
- * When a record expires or its lease ends, its unique values are free at once. The entries of a record with a TTL
- * expire a minute and a tenth of the TTL later; those of a leased record take space until `reindex` or `clear`. A
+ * When a record expires or its lease ends, its unique values are free at once, and the servers delete its entries. A
  * stored record that is invalid keeps its unique values, and refuses `touch` and `persist`.
  */
 export interface IndexedBucket<Output = unknown, Input = Output, Indexes = IndexDefinitions<Output>> extends Bucket<

@@ -56,6 +56,11 @@ export class KeySource {
     );
   }
 
+  /** Asks a group. `type` is that of the answer. Unlike `get`, it keeps no process alive. */
+  get query(): Source['query'] {
+    return this.#source.query;
+  }
+
   /** With the detail `keys`, the values are empty. */
   async *scan(wanted: TextRange, detail: ScanDetail = 'values'): AsyncGenerator<ScannedKey, void, undefined> {
     const { reverse = false, likelyKeys, prefix = '' } = wanted;

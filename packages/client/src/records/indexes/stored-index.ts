@@ -2,38 +2,52 @@
  * One declared index: where a record belongs in it.
  *
  * A record's *position* is its encoded value, followed by its encoded key unless the index is unique. Its *entry* is a
- * key that holds the shortened position, and whose value is the record's key.
+ * key that holds the shortened position, and whose value is the record's key. A record has one position for each of its
+ * distinct values, and only an index that is declared with `keys` gives it several.
  */
+import { types } from 'node:util';
 import type { Versioned } from '@kvorum/common';
+import { INDEX_ENTRIES_PER_RECORD_MAX } from '@kvorum/common/internal';
 import type { BucketFormat } from '../buckets/bucket-format.ts';
 import type { BucketEntry } from '../buckets/buckets.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
-import { badRequest } from '../../calls/options/arguments.ts';
+import { badRequest, describe } from '../../calls/options/arguments.ts';
 import { encodeText, encodeValue, shortened } from './index-encoding.ts';
 import type { IndexKeys } from './index-keys.ts';
-import type { IndexDefinition } from './indexes.ts';
+import type { IndexDefinitions } from './indexes.ts';
+
+/** The size of one record's entry keys in one index. A write that replaces them all must fit into one command. */
+const ENTRY_KEYS_BYTES_MAX = 128 * 1024;
+
+/** An element of the option `indexes`, in either form. */
+export type Definition = IndexDefinitions<never>[string];
+
+/** A record's positions, by the keys of their entries. A record that the index leaves out has none. */
+export type Positions = ReadonlyMap<string, string>;
 
 /** A record that is in the index. */
 export interface Located<Output = unknown> {
   readonly record: BucketEntry<Output>;
-  readonly position: string;
-  readonly entryKey: string;
+  readonly positions: Positions;
 }
 
 export class StoredIndex<Output = unknown> {
   readonly format: BucketFormat<Output>;
   readonly name: string;
   readonly isUnique: boolean;
+  /** Whether the index is declared with `keys`. */
+  readonly isMultiValued: boolean;
   /** The key that says whether the index is built, and the prefix of its entries. */
   readonly marker: string;
-  readonly #valueOf: (value: never) => unknown;
+  readonly #compute: (value: never) => unknown;
 
-  constructor(format: BucketFormat<Output>, keys: IndexKeys, name: string, definition: IndexDefinition<never>) {
+  constructor(format: BucketFormat<Output>, keys: IndexKeys, name: string, definition: Definition) {
     this.format = format;
     this.name = name;
     this.isUnique = definition.unique === true;
-    this.marker = keys.marker(name, this.isUnique);
-    this.#valueOf = definition.key.bind(definition);
+    this.isMultiValued = definition.keys !== undefined;
+    this.marker = keys.marker(name, this);
+    this.#compute = (definition.keys ?? definition.key).bind(definition);
   }
 
   /** The index and its bucket, for messages. */
@@ -45,32 +59,25 @@ export class StoredIndex<Output = unknown> {
     return this.marker + shortened(position);
   }
 
-  /**
-   * Returns undefined for a record that the index leaves out. `stored` is undefined for a value that is about to be
-   * written.
-   */
-  positionOf(key: string, value: Output, stored?: Versioned): string | undefined {
-    try {
-      const indexed = this.#valueOf(value as never);
-      // A promise is refused below, and its rejection must not end the process.
-      if (indexed instanceof Promise) indexed.catch(() => undefined);
-      if (isMissing(indexed) || (Array.isArray(indexed) && indexed.some(isMissing))) return undefined;
-      return encodeValue(indexed) + (this.isUnique ? '' : encodeText(key));
-    } catch (cause) {
-      const failure = cause instanceof Error ? cause.message : String(cause);
-      const remedy = 'correct the record, or return undefined to leave it out';
-      const message = `the function of the index ${JSON.stringify(this.name)} failed (${failure}); ${remedy}`;
-      throw new InvalidValueError(this.format.name, key, [{ message }], stored, cause);
-    }
+  /** `stored` is undefined for a value that is about to be written. */
+  positionsOf(key: string, value: Output, stored?: Versioned): Positions {
+    const suffix = this.isUnique ? '' : encodeText(key);
+    const positions = new Map<string, string>();
+    for (const encoded of this.#encodedValuesOf(key, value, stored))
+      positions.set(this.entryKey(encoded + suffix), encoded + suffix);
+    const excess = this.isMultiValued ? excessOf(positions) : undefined;
+    if (excess === undefined) return positions;
+    const message = `the index ${JSON.stringify(this.name)} gives the record ${excess}`;
+    throw new InvalidValueError(this.format.name, key, [{ message }], stored);
   }
 
-  /** Finds the position of a stored record. Returns undefined if the record is absent, or is left out. */
+  /** Finds the positions of a stored record. Returns undefined if the record is absent, or is left out. */
   async locate(key: string, stored: Versioned | undefined): Promise<Located<Output> | InvalidValueError | undefined> {
     if (stored === undefined) return undefined;
     try {
       const record = await this.format.entryOf(key, stored);
-      const position = this.positionOf(key, record.value, stored);
-      return position === undefined ? undefined : { record, position, entryKey: this.entryKey(position) };
+      const positions = this.positionsOf(key, record.value, stored);
+      return positions.size === 0 ? undefined : { record, positions };
     } catch (error) {
       if (error instanceof InvalidValueError) return error;
       throw error;
@@ -80,7 +87,7 @@ export class StoredIndex<Output = unknown> {
   /** Whether a record justifies an entry. An invalid record does, because another schema may accept it. */
   async belongsTo(entryKey: string, key: string, stored: Versioned | undefined): Promise<boolean> {
     const located = await this.locate(key, stored);
-    return located instanceof InvalidValueError || located?.entryKey === entryKey;
+    return located instanceof InvalidValueError || located?.positions.has(entryKey) === true;
   }
 
   /** Encodes an argument of a look-up. */
@@ -91,6 +98,42 @@ export class StoredIndex<Output = unknown> {
       throw badRequest(`${what} does not fit ${this.title}: ${(error as Error).message}`);
     }
   }
+
+  #encodedValuesOf(key: string, value: Output, stored: Versioned | undefined): string[] {
+    try {
+      const computed = this.#compute(value as never);
+      // A promise is refused below, and its rejection must not end the process.
+      if (computed instanceof Promise) computed.catch(() => undefined);
+      const values = this.isMultiValued ? elementsOf(computed) : [computed];
+      return values.filter(isComplete).map(encodeValue);
+    } catch (cause) {
+      const failure = cause instanceof Error ? cause.message : String(cause);
+      const remedy = 'correct the record, or return undefined to leave it out';
+      const message = `the function of the index ${JSON.stringify(this.name)} failed (${failure}); ${remedy}`;
+      throw new InvalidValueError(this.format.name, key, [{ message }], stored, cause);
+    }
+  }
+}
+
+function elementsOf(computed: unknown): unknown[] {
+  if (isMissing(computed)) return [];
+  if (Array.isArray(computed) || types.isSet(computed)) return [...(computed as Iterable<unknown>)];
+  throw new TypeError(`keys must return an array or a set of values; got ${describe(computed)}`);
+}
+
+/** Returns the cause and the remedy if one record has too many or too long values. */
+function excessOf(positions: Positions): string | undefined {
+  if (positions.size > INDEX_ENTRIES_PER_RECORD_MAX)
+    return `${positions.size} values, and the limit is ${INDEX_ENTRIES_PER_RECORD_MAX}; return fewer values, or split the record`;
+  let bytes = 0;
+  for (const entryKey of positions.keys()) bytes += Buffer.byteLength(entryKey);
+  if (bytes <= ENTRY_KEYS_BYTES_MAX) return undefined;
+  const cause = `values whose entries take ${bytes} bytes, and the limit is ${ENTRY_KEYS_BYTES_MAX}`;
+  return `${cause}; return fewer or shorter values, or split the record`;
+}
+
+function isComplete(value: unknown): boolean {
+  return Array.isArray(value) ? !value.some(isMissing) : !isMissing(value);
 }
 
 function isMissing(value: unknown): boolean {

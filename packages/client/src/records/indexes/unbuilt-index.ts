@@ -1,5 +1,5 @@
 /**
- * What a writer does about an index that is not built. In an empty bucket, it marks the index as built. Otherwise a
+ * What a writer does about an index that is not built. In an empty bucket, it builds the index. Otherwise a
  * record may lack its entry, so the writer scans the bucket before it claims a unique value.
  *
  * State: the check for an empty bucket that is in flight, and the claims that wait for the next scan. Invariant: the
@@ -12,8 +12,10 @@ import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { toPromise } from '../../calls/boundary/bridge.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
+import { IndexBuild } from './index-build.ts';
 import { KeySource } from './key-source.ts';
-import { buildIfEmpty } from './markers.ts';
+import { hasNoRecords, saysBuilt } from './markers.ts';
+import { runBuilds } from './run-builds.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 interface Search {
@@ -37,8 +39,7 @@ export class UnbuiltIndex {
 
   /** Returns whether the index is built now. */
   buildIfEmpty(options: CallOptions): Promise<boolean> {
-    this.#emptyCheck ??= KeySource.open(this.#context, {})
-      .then((source) => buildIfEmpty(source, this.#index))
+    this.#emptyCheck ??= this.#buildIfEmpty()
       .catch(throwAsNotApplied)
       .finally(() => (this.#emptyCheck = undefined));
     return this.#await(this.#emptyCheck, options);
@@ -51,6 +52,13 @@ export class UnbuiltIndex {
     holders.set(entryKey, found);
     await this.#await(done, options);
     return found;
+  }
+
+  /** The build is a whole run, which also finds what unaware writers have written before the registration. */
+  async #buildIfEmpty(): Promise<boolean> {
+    const source = await KeySource.open(this.#context, {});
+    if (await hasNoRecords(source, this.#index)) await runBuilds(source, [await IndexBuild.begin(source, this.#index)]);
+    return saysBuilt(await source.get(this.#index.marker));
   }
 
   #queueSearch(): Search {
@@ -66,7 +74,7 @@ export class UnbuiltIndex {
     for await (const stored of source.records(format)) {
       const located = await this.#index.locate(format.shortKey(stored.key), stored);
       if (located !== undefined && !(located instanceof InvalidValueError))
-        holders.get(located.entryKey)?.push(located.record.key);
+        for (const entryKey of located.positions.keys()) holders.get(entryKey)?.push(located.record.key);
     }
   }
 

@@ -1,8 +1,8 @@
 /**
  * The builder behind `client.atomic()`.
  *
- * State: the steps so far, the schema validations that are still running, the records with indexes, and whether it was
- * committed. Invariant: the steps are sent at most once, and do not change after `commit`.
+ * State: the steps so far, the schema validations that are still running, the records with indexes or a schema, and
+ * whether it was committed. Invariant: the steps are sent at most once, and none is added after `commit`.
  */
 import type { AtomicCommand, StepResult, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
@@ -19,7 +19,8 @@ import { atomicCommand, commitIn } from '../../keys/writes/commit.ts';
 import { commitIndexed } from './commit-indexed.ts';
 import { refuseInAttempt } from '../../calls/boundary/enclosing-attempts.ts';
 import { IndexedRecords } from './indexed-records.ts';
-import { addStep, checkStep, putStep } from './steps.ts';
+import { SchemaSteps } from './schema-steps.ts';
+import { addStep, checkStep, preparedPutStep, putStep } from './steps.ts';
 import type {
   Atomic,
   AtomicOperationResult,
@@ -38,6 +39,7 @@ export class AtomicBuilder implements Atomic {
   readonly #operations: TransactionOperation[] = [];
   #validations: Promise<unknown>[] | undefined;
   #indexed: IndexedRecords | undefined;
+  #schemaSteps: SchemaSteps | undefined;
   #isCommitted = false;
 
   constructor(scope: WriteScope) {
@@ -81,6 +83,7 @@ export class AtomicBuilder implements Atomic {
   in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input> {
     const format = formatOf(bucket);
     const indexes = indexesOf(bucket);
+    const schemaSteps = format.hasSchema ? (this.#schemaSteps ??= new SchemaSteps()) : undefined;
     const write = (key: string, operation: TransactionOperation): void => {
       this.#append(this.#operations, operation);
       if (indexes !== undefined) (this.#indexed ??= new IndexedRecords()).add(indexes, key);
@@ -92,12 +95,15 @@ export class AtomicBuilder implements Atomic {
           this.#checks,
           checkStep(format.fullKey(key), check, (value) => format.encode(key, value)),
         );
+        schemaSteps?.noteCheck(format, key, this.#checks.length - 1, this.#checks.at(-1) as TransactionCheck);
         return scope;
       },
       put: (key, value, options, extra?: unknown) => {
         refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
-        const { bytes, validation } = format.prepare(key, value);
-        write(key, putStep(format.fullKey(key), bytes, options, format.expiry));
+        const prepared = format.prepare(key, value);
+        const { operation, validation } = preparedPutStep(format.fullKey(key), prepared, options, format.expiry);
+        write(key, operation);
+        schemaSteps?.notePut(this.#operations.length - 1, prepared.given);
         if (validation !== undefined) (this.#validations ??= []).push(validation);
         return scope;
       },
@@ -120,11 +126,16 @@ export class AtomicBuilder implements Atomic {
       if (this.#operations.some(({ type }) => type !== 'get')) refuseInAttempt(this.#scope.context);
       this.#isCommitted = true;
       const command = atomicCommand(this.#checks, this.#operations, checkOptions(options), this.#keys);
-      if (this.#validations === undefined) return this.#send(command, options);
-      return Promise.all(this.#validations).then(() => this.#send(command, options));
+      if (this.#validations === undefined) return this.#complete(command, options);
+      return Promise.all(this.#validations).then(() => this.#complete(command, options));
     } catch (error) {
       return Promise.resolve().then(() => throwAsNotApplied(error));
     }
+  }
+
+  #complete(command: AtomicCommand, options: GuardOptions): Promise<AtomicResult> {
+    if (this.#schemaSteps === undefined) return this.#send(command, options);
+    return this.#schemaSteps.send(this.#scope.context, command, options, (...args) => this.#send(...args));
   }
 
   #send(command: AtomicCommand, options: GuardOptions): Promise<AtomicResult> {

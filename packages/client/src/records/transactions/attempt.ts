@@ -1,33 +1,36 @@
 /**
  * One run of a transaction's body: its reads and its buffered writes.
  *
- * State: the first read of each key, the pending reads, the writes in order, the written records that have indexes, and
- * the phase. Invariants: a key is fetched once, so reads are repeatable; every value that the body has received is in
- * `reads`; a run succeeds only with no read pending, and no write since the body returned.
+ * State: the first read of each key, the pending reads, the writes in order, the written records that have indexes,
+ * what schemas have stripped from the records read, and the phase. Invariants: a key is fetched once, so reads are
+ * repeatable; every value that the body has received is in `reads`; a run succeeds only with no read pending, and no
+ * write since the body returned.
  */
-import type { KvorumError, TransactionCheck, TransactionOperation } from '@kvorum/common';
+import type { AtomicCommand, KvorumError, TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
 import type { KeyRead } from '../../core/procedures/snapshot-read.ts';
 import type { Steps } from '../../core/steps/steps.ts';
 import type { BodyRun } from '../../core/procedures/transaction.ts';
 import { badRequest, keyBytes } from '../../calls/options/arguments.ts';
 import { awaiting } from '../../calls/boundary/bridge.ts';
+import type { BucketFormat } from '../buckets/bucket-format.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
 import type { Bucket, BucketEntry } from '../buckets/buckets.ts';
 import { RoundedReads } from '../buckets/rounded-numbers.ts';
+import { StrippedProperties } from '../buckets/stripped-properties.ts';
 import { indexesOf, indexNamed } from '../indexes/bucket-indexes.ts';
-import type { EntryTransaction } from '../indexes/entry-writes.ts';
-import { holderIn, writeEntries } from '../indexes/entry-writes.ts';
-import { recordAt, uniqueEntryKey } from '../indexes/index-reads.ts';
+import type { CheckedRead } from './entry-moves.ts';
+import { withEntries } from './entry-writes.ts';
 import type { IndexDefinitions } from '../indexes/indexes.ts';
 import type { KeySource } from '../indexes/key-source.ts';
-import { requireBuilt } from '../indexes/markers.ts';
 import type { StoredIndex } from '../indexes/stored-index.ts';
 import type { Bytes, ExpiryOptions } from '../../calls/key-value.ts';
 import { withText } from '../../calls/boundary/results.ts';
 import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
-import { effectOf, IndexedRecords } from './indexed-records.ts';
-import { addStep, putStep, valueAfter } from './steps.ts';
+import { IndexedRecords } from './indexed-records.ts';
+import type { IndexReader } from './read-by-index.ts';
+import { readByIndex } from './read-by-index.ts';
+import { addStep, preparedPutStep, putStep, valueAfter } from './steps.ts';
 import type { CounterOptions, IndexedBucketTransaction, Transaction, TransactionRead } from './transactions.ts';
 import type { KeyScope } from '../../calls/options/key-scope.ts';
 import { isLink, largeRedisValueError } from '../../calls/boundary/large-redis-values.ts';
@@ -59,16 +62,20 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   readonly attempt: number;
   /** The fetches that completed before the run ended, and those for index entries. */
   readonly reads: KeyRead[] = [];
-  readonly writes: TransactionOperation[] = [];
+  writes: TransactionOperation[] = [];
   firstKey: Uint8Array | undefined;
   readonly #scope: TransactionScope<Result>;
   readonly #fetches = new Map<string, Promise<KeyRead>>();
   readonly #writesByKey = new Map<string, TransactionOperation[]>();
-  readonly #validations: Promise<unknown>[] = [];
+  /** The validations by asynchronous schemas. Each one completes the value of its write. */
+  readonly #validations = new Map<TransactionOperation, Promise<unknown>>();
+  readonly #strippedByKey = new Map<string, StrippedProperties>();
   /** The reads in flight, as promises that never reject. */
   readonly #pendingReads = new Set<Promise<unknown>>();
   readonly #rounded = new RoundedReads();
   #indexed: IndexedRecords | undefined;
+  /** The keys whose absence an adopted command checks. They need no read. */
+  #requiredAbsent: ReadonlySet<string> | undefined;
   #phase: Phase = 'running';
   #lateReadCount = 0;
   #lateFailure: { readonly error: unknown } | undefined;
@@ -113,26 +120,41 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
         this.#track(async () => {
           const found = await this.#read(format.fullKey(key), options);
           if (found !== undefined) this.#rounded.note(format, key, found);
-          return found && format.entryOf(key, found);
+          return found && this.#noteStripped(format, found, await format.entryOf(key, found));
         }),
       put: (key, value, options, extra?: unknown) => {
         if (!this.#admitsWrite()) return;
         refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
-        const { bytes, validation } = format.prepare(key, value);
-        this.#rounded.checkWrite(format.fullKey(key), bytes);
-        this.#bufferRecord(bucket, key, putStep(format.fullKey(key), bytes, options, format.expiry));
-        if (validation !== undefined) this.#validations.push(validation);
+        const fullKey = format.fullKey(key);
+        const prepared = format.prepare(key, value, this.strippedFrom(fullKey));
+        this.#rounded.checkWrite(fullKey, prepared.given);
+        const { operation, validation } = preparedPutStep(fullKey, prepared, options, format.expiry);
+        this.#bufferRecord(bucket, key, operation);
+        if (validation !== undefined) this.#validations.set(operation, validation);
       },
       delete: (key, options?: unknown, extra?: unknown) => {
         if (!this.#admitsWrite()) return;
         refuseUnknownOptions("a transaction's delete", options, {}, extra);
         this.#bufferRecord(bucket, key, { type: 'delete', key: keyBytes(format.fullKey(key)) });
+        this.#strippedByKey.delete(format.fullKey(key));
       },
       index: (name) => {
         const index = indexNamed(indexesOf<Output>(bucket), name);
-        return { get: (value, options?: unknown) => this.#track(() => this.#lookUp(index, value, options)) };
+        return {
+          get: (value, options?: unknown) =>
+            this.#track(async () => {
+              const entry = await this.#lookUp(index, value, options);
+              const found = format.hasSchema && entry && (await this.#read(format.fullKey(entry.key), {}));
+              return found ? this.#noteStripped(format, found, entry) : entry;
+            }),
+        };
       },
     };
+  }
+
+  /** Returns what the schema has stripped from a record that this run has read. */
+  strippedFrom(fullKey: string): StrippedProperties | undefined {
+    return this.#strippedByKey.get(fullKey);
   }
 
   /** Like `in(bucket).put` for a value that is already validated and encoded. The bucket's TTL does not apply. */
@@ -148,7 +170,9 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   }
 
   /** Takes over the operations of a command, in place of a body's writes. */
-  adopt(operations: readonly TransactionOperation[], indexed: IndexedRecords): void {
+  adopt({ checks, operations }: AtomicCommand, indexed: IndexedRecords): void {
+    const absences = checks.filter((check) => check.type === 'version' && check.version === 0);
+    this.#requiredAbsent = new Set(absences.map(({ key }) => bytesToMapKey(key)));
     for (const operation of operations) this.#buffer(operation);
     this.#indexed = indexed;
   }
@@ -162,7 +186,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     try {
       const result = await this.#scope.body(this);
       this.#phase = 'returned';
-      await Promise.all(this.#validations);
+      await Promise.all(this.#validations.values());
       // The turn lets the code that awaits a read continue, which may write or start the next read.
       do {
         await Promise.all(this.#pendingReads);
@@ -208,12 +232,13 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     // A read that needs no request takes a turn too, so that a missing await fails whatever the key.
     if (!needsStored || this.#fetches.has(name)) await this.#scope.nextTurn();
     const found = needsStored ? (await this.#fetchOnce(bytes)).found : undefined;
+    const validations = writes.flatMap((write) => this.#validations.get(write) ?? []);
+    if (validations.length > 0) await Promise.allSettled(validations);
     if (isLink(found?.value)) throw largeRedisValueError();
     const value = writes.reduce(valueAfter, found?.value);
     return value && withText({ value: new Uint8Array(value), version: writes.length > 0 ? 0 : (found?.version ?? 0) });
   }
 
-  /** The entries are written at the end, so the records that the body has written are candidates too. */
   async #lookUp<Output>(
     index: StoredIndex<Output>,
     value: unknown,
@@ -221,32 +246,44 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   ): Promise<BucketEntry<Output> | undefined> {
     refuseUnknownOptions("a transaction's get", options, {});
     const { format } = index;
-    const entryKey = uniqueEntryKey(index, value, 'a transaction cannot read the range of a value');
     const written = [...(this.#indexed ?? [])].filter(({ indexes }) => indexes.format.prefix === format.prefix);
-    const built = this.#scope.source().then((source) => requireBuilt(source, index));
-    const [entry] = await Promise.all([this.#read(entryKey, undefined), built]);
-    const keys = [...written.map(({ key }) => key), ...(entry === undefined ? [] : [holderIn(entry)])];
-    const records = keys.map(async (key) => {
-      const found = await this.#read(format.fullKey(key), {});
-      if (found !== undefined) this.#rounded.note(format, key, found);
-      return recordAt(index, entryKey, key, found);
-    });
-    return (await Promise.all(records)).find((record) => record !== undefined);
+    const reader: IndexReader = {
+      written: written.map(({ key }) => key),
+      entry: (entryKey) => this.#read(entryKey, undefined),
+      record: async (key) => {
+        const found = await this.#read(format.fullKey(key), undefined);
+        if (found !== undefined) this.#rounded.note(format, key, found);
+        return found;
+      },
+      source: this.#scope.source,
+    };
+    return readByIndex(reader, index, value);
+  }
+
+  /** Records what the schema has stripped from an entry that the body is about to receive, and returns the entry. */
+  #noteStripped<Output>(
+    format: BucketFormat<Output>,
+    found: TransactionRead,
+    entry: BucketEntry<Output>,
+  ): BucketEntry<Output> {
+    if (!format.hasSchema) return entry;
+    const fullKey = format.fullKey(entry.key);
+    const stripped = this.#strippedByKey.get(fullKey) ?? new StrippedProperties();
+    stripped.note(format.formsOf(entry.key).decode(found.value), entry.value);
+    this.#strippedByKey.set(fullKey, stripped);
+    return entry;
   }
 
   async #writeEntries(indexed: IndexedRecords): Promise<void> {
-    const tx: EntryTransaction = {
-      get: async (key) => (await this.#fetchOnce(keyBytes(key))).found,
-      put: (key, value, options) => this.#buffer(putStep(key, value, options)),
-      delete: (key) => this.#buffer({ type: 'delete', key: keyBytes(key) }),
+    const read: CheckedRead = async (key) => {
+      const bytes = keyBytes(key);
+      return this.#requiredAbsent?.has(bytesToMapKey(bytes)) ? undefined : (await this.#fetchOnce(bytes)).found;
     };
-    const changes = Array.from(indexed, async ({ indexes, key }) => {
-      const fullKey = indexes.format.fullKey(key);
-      const before = await tx.get(fullKey);
-      const writes = this.#writesByKey.get(bytesToMapKey(keyBytes(fullKey))) ?? [];
-      return { indexes, key, before, ...effectOf(before, writes) };
+    const records = Array.from(indexed, ({ indexes, key }) => {
+      const name = bytesToMapKey(keyBytes(indexes.format.fullKey(key)));
+      return { indexes, key, writes: this.#writesByKey.get(name) ?? [] };
     });
-    await writeEntries(tx, ...(await Promise.all([this.#scope.source(), Promise.all(changes)])));
+    this.writes = await withEntries(read, await this.#scope.source(), records, this.writes);
   }
 
   /**

@@ -27,6 +27,7 @@ import {
   writeWithOptions,
 } from '../../keys/writes/key-writes.ts';
 import { commitIndexed } from './commit-indexed.ts';
+import { DirectPuts } from './direct-puts.ts';
 import { IndexedRecords } from './indexed-records.ts';
 import type { UpdateQueue } from './update-queue.ts';
 
@@ -34,11 +35,13 @@ export class IndexedWrites {
   readonly #scope: ClientScope;
   readonly #updates: UpdateQueue;
   readonly #indexes: BucketIndexes;
+  readonly #direct: DirectPuts;
 
   constructor(scope: ClientScope, updates: UpdateQueue, indexes: BucketIndexes) {
     this.#scope = scope;
     this.#updates = updates;
     this.#indexes = indexes;
+    this.#direct = new DirectPuts(scope.context, indexes);
   }
 
   put(key: string, value: Uint8Array, options: WriteOptions): Promise<PutResult> {
@@ -72,7 +75,7 @@ export class IndexedWrites {
   /** Returns the way to commit a command that writes this record. */
   commitOf(key: string): Commit {
     const records = new IndexedRecords().add(this.#indexes, this.#indexes.format.shortKey(key));
-    const commit = commitIndexed(this.#scope, records);
+    const commit = commitIndexed(this.#scope, records, this.#direct);
     return (command, options, convert) =>
       this.#updates.run(key, options, (callOptions) => commit(command, { ...options, ...callOptions }, convert));
   }

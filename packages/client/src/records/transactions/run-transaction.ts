@@ -25,7 +25,7 @@ import { commit } from '../../keys/writes/commit.ts';
 import { guardOf } from '../../keys/writes/write-options.ts';
 import { Attempt } from './attempt.ts';
 import { escapingWrite, isInAttempt, runAsAttempt } from '../../calls/boundary/enclosing-attempts.ts';
-import { withRoomForEntries } from './indexed-records.ts';
+import { withRoomForEntries } from '../indexes/room-for-entries.ts';
 import { reserve } from './reserve.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
 import { withLocalErrors } from '../../calls/boundary/scoped-boundary.ts';

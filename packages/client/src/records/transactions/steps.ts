@@ -8,6 +8,7 @@ import { badRequest, checkVersion, counterDelta, keyBytes, valueBytes } from '..
 import type { Bytes, ExpiryOptions } from '../../calls/key-value.ts';
 import { refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { checkCounterExpiry, checkExpiry } from '../../keys/writes/write-options.ts';
+import type { Prepared } from '../buckets/bucket-format.ts';
 import type { Check, CounterOptions } from './transactions.ts';
 
 const conditions = ['version', 'exists', 'absent', 'value'] as const;
@@ -35,6 +36,20 @@ export function putStep(
 ): TransactionOperation {
   const expiry = options === undefined ? usual : checkExpiry(options, usual);
   return { type: 'put', key: keyBytes(key), value: valueBytes(value), expiry };
+}
+
+/** With an asynchronous schema, the operation gets its final value when `validation` resolves. */
+export function preparedPutStep(
+  key: Bytes,
+  { given, stored }: Prepared,
+  options: ExpiryOptions | undefined,
+  usual: Expiry,
+): { operation: TransactionOperation; validation?: Promise<unknown> } {
+  if (!(stored instanceof Promise)) return { operation: putStep(key, stored, options, usual) };
+  const operation = putStep(key, given, options, usual);
+  const validation = stored.then((value) => Object.assign(operation, { value }));
+  validation.catch(() => undefined);
+  return { operation, validation };
 }
 
 export function addStep(key: Bytes, delta: number | bigint, options: CounterOptions = {}): TransactionOperation {

@@ -127,7 +127,9 @@ export interface Atomic {
  */
 export interface BucketAtomic<Input> extends Pick<Atomic, 'in' | 'commit'> {
   /**
-   * Requires a condition, like `Atomic.check`. A `{ value }` is encoded and compared byte by byte.
+   * Requires a condition, like `Atomic.check`. A `{ value }` is compared as by {@link Bucket.cas}. With a schema, the
+   * commit first reads a record whose value is checked, or whose version is checked and which it replaces. A `put` of
+   * that record keeps the stored properties that the schema strips.
    *
    * @returns This view.
    * @throws `bad-request` unless `check` has exactly one condition; an {@link InvalidValueError} if its value cannot be
@@ -207,7 +209,8 @@ export interface BucketTransaction<Output, Input = Output> {
    */
   get(key: string): Promise<BucketEntry<Output> | undefined>;
   /**
-   * Sets the value of a key at commit. The bucket's TTL applies as in {@link Bucket.put}.
+   * Sets the value of a key at commit. The bucket's TTL applies as in {@link Bucket.put}. If the transaction has read
+   * the record, the stored properties that the schema strips are kept.
    *
    * @throws An {@link InvalidValueError} at once if `value` fails the codec or a synchronous schema. An asynchronous
    *   schema makes the transaction reject instead. It also throws this error if the transaction has read a number that

@@ -92,10 +92,15 @@ export async function listKeys({ prefix, separator, pageName }: KeyQuery, signal
   };
 }
 
+/** The end of the folder that holds a bucket's indexes, and of the folder of each index in it. */
+const INDEX_FOLDER = /#index#(?:[^,/]*,)?$/;
+
 /** Returns the folders that lead to `prefix`, outermost first. Each character of `separators` is one, in ASCII. */
 export function foldersOf(prefix: Bytes, separators: string): Bytes[] {
-  return [...prefix].flatMap((byte, at) =>
-    separators.includes(String.fromCharCode(byte)) ? [prefix.subarray(0, at + 1)] : [],
+  if (separators === '') return [];
+  const text = Array.from(prefix, (byte) => String.fromCharCode(byte)).join('');
+  return Array.from(text).flatMap((character, at) =>
+    separators.includes(character) || INDEX_FOLDER.test(text.slice(0, at + 1)) ? [prefix.subarray(0, at + 1)] : [],
   );
 }
 

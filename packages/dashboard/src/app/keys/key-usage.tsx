@@ -61,7 +61,7 @@ function Bars({ report, prefix, separators, onOpen }: Props & { readonly report:
   );
   const labelOf = (name: Bytes): JSX.Element => {
     const text = <BytesText bytes={name.length > parentLength ? name.subarray(parentLength) : name} />;
-    const isFolder = foldersOf(name.subarray(prefix.length), separators).length > 0;
+    const isFolder = foldersOf(name, separators).some(({ length }) => length > prefix.length);
     if (!isFolder) return text;
     return (
       <button class="link" onClick={() => onOpen(name)}>

@@ -77,7 +77,8 @@ export class AppliedView<T extends LogTypes> implements LogState {
   describe(): LogFields {
     const fields = this.#state.machine.describe?.() ?? {};
     if (this.coordination === undefined) return fields;
-    const { intents, decisions } = this.coordination;
+    const { intents, decisions, indexes } = this.coordination;
+    const { marks, orphans } = indexes.backlog;
     const [oldest] = intents.all;
     return {
       ...fields,
@@ -90,6 +91,8 @@ export class AppliedView<T extends LogTypes> implements LogState {
         oldestIntentHome: oldest.home,
       }),
       ...(decisions.size > 0 && { commitRecords: decisions.size }),
+      ...(marks > 0 && { unsettledRecords: marks }),
+      ...(orphans > 0 && { orphanedEntries: orphans }),
     };
   }
 

@@ -39,8 +39,15 @@ import { soleCommand } from '../messages/sole-command.ts';
 import { refusal, wrongGroup } from '../messages/replies.ts';
 import type { RouterHost } from './router-host.ts';
 
-/** The commands of two-phase commit that travel between nodes. A `decide` never leaves its coordinator. */
-const BETWEEN_NODES: ReadonlySet<OperationType> = new Set(['prepare', 'finish', 'resolve', 'forget', 'reserve']);
+/** The commands that two-phase commit and the sweep send between nodes. A `decide` never leaves its coordinator. */
+const BETWEEN_NODES: ReadonlySet<OperationType> = new Set([
+  'prepare',
+  'finish',
+  'resolve',
+  'forget',
+  'reserve',
+  'index-unregister',
+]);
 
 /**
  * The refusal of an invalid request. A valid one yields the type of its only command, unless that was checked without

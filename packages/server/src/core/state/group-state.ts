@@ -258,6 +258,7 @@ export class GroupState {
         this.machine.endLeases?.(this.#context.revision);
         this.#changes.reset(this.#context.jump(logged.after), 'recovered');
         this.coordination?.history.trimmer.reset(this.#context.revision, 'recovered');
+        this.coordination?.tables.indexes.distrustAll(this.#context.revision);
         return { type: 'revision' };
       case 'execute': {
         const { after, commands } = logged;

@@ -1,7 +1,7 @@
 /**
  * The state machine of a group with a log: a list of tables for keys with TTLs, restores, leases, locks, idempotency
- * keys, transactions across groups and history. executors.ts says what commands and queries do with them. The list is
- * in the order of the storage keys, which a flush needs.
+ * keys, transactions across groups, history and indexes. executors.ts says what commands and queries do with them.
+ * The list is in the order of the storage keys, which a flush needs.
  *
  * To add a table, give its records a kind in side-records.ts, store them with `SideRecords` or `SingleRecord`, and list
  * the table in `loadTables`. A kind that is not read when the table loads also belongs in `readOnDemand`, and needs
@@ -44,6 +44,8 @@ import { PreviousValues } from './history/previous-values.ts';
 import type { Audited } from './invariants.ts';
 import { Invariants } from './invariants.ts';
 import { ResultTable } from './idempotency/result-table.ts';
+import type { IndexView } from './indexes/index-table.ts';
+import { IndexTable } from './indexes/index-table.ts';
 import { DecisionTable } from './intents/decision-table.ts';
 import { IntentTable } from './intents/intent-table.ts';
 import { LargeCommitTable } from './intents/large-commit-table.ts';
@@ -96,7 +98,13 @@ export function loadTables(
   const table = new KeyTable(place, cache);
   const previous = new PreviousValues(place, table);
   const history = new GroupHistory(place, previous);
-  const keys = new Keyspace(place, table, metrics, changes, { intents, history: history.recorder, invariants });
+  const indexes = new IndexTable(place, cache);
+  const keys = new Keyspace(place, table, metrics, changes, {
+    intents,
+    history: history.recorder,
+    indexes,
+    invariants,
+  });
   const leases = new LeaseTable(place, keys, metrics, intents, invariants);
   const decisions = new DecisionTable(place);
   const results = new ResultTable(place);
@@ -130,6 +138,7 @@ export function loadTables(
     largeCommits,
     backups,
     discards,
+    indexes,
   ];
   const timed = all.filter((table) => 'expire' in table);
   const audited = [intents, leases, new HistoryAudit(history.table, (revision) => intents.has(revision))];
@@ -148,6 +157,7 @@ export function loadTables(
     largeCommits,
     backups,
     discards,
+    indexes,
     all,
     timed,
     audited,
@@ -183,6 +193,7 @@ export type CoordinationView = Pick<
   | 'usage'
   | 'largeCommits'
   | 'backups'
+  | 'indexes'
   | 'keys'
   | 'keysRevision'
   | 'restoreVersion'
@@ -223,6 +234,10 @@ export class KeyValueMachine implements StateMachine {
 
   get backups(): Pick<BackupTable, 'statusAt'> {
     return this.#tables.backups;
+  }
+
+  get indexes(): IndexView {
+    return this.#tables.indexes;
   }
 
   get decisions(): Pick<DecisionTable, 'size' | 'commits' | 'recordOf'> {
@@ -298,9 +313,17 @@ export class KeyValueMachine implements StateMachine {
    * moment.
    */
   pin(stored: PinnedState): PinnedTables {
-    const { group, keys, intents, decisions, overdue } = this.#tables;
+    const { group, keys, intents, decisions, overdue, indexes } = this.#tables;
     const commits = [...decisions.commits].map((commit) => ({ ...commit, home: group }));
-    return { group, keys: keys.table.copyOver(stored), intents: [...intents.all], commits, overdue: overdue.pin() };
+    return {
+      group,
+      keys: keys.table.copyOver(stored),
+      intents: [...intents.all],
+      commits,
+      overdue: overdue.pin(),
+      indexes: indexes.pin(stored),
+      isRestoring: keys.restore.isUnfinished,
+    };
   }
 
   apply(cursor: CommandCursor, version: Version, context: ApplyContext): Execution {
@@ -336,11 +359,13 @@ export class KeyValueMachine implements StateMachine {
 
   /** Reads what `apply` will read from the storage, and changes nothing. */
   probe(commands: CommandBlock, principal: number, probe: ReadProbe): void {
-    const putsRead = this.#tables.history.recorder.mayPutsRead || this.#tables.overdue.mayExist;
-    if (commands.hasOnlyPuts === true && !putsRead) return;
+    const { history, overdue, indexes } = this.#tables;
+    const putsRead = history.recorder.mayPutsRead || overdue.mayExist;
+    // Few puts concern an index, so while the disk is fast, only a sample of the blocks is searched for them.
+    if (commands.hasOnlyPuts === true && !putsRead && (indexes.size === 0 || !probe.takeSample())) return;
     for (const cursor = new CommandCursor(commands); cursor.next();) {
       const { type, start, end } = cursor;
-      if (type === 'put' && !putsRead) continue;
+      if (type === 'put' && !putsRead && !indexes.mayConcern(cursor.bytes, cursor.keyStart, cursor.keyEnd)) continue;
       const readsMany = type === 'delete-range' || (!isBasicType(type) && end - start > SHORT_COMMAND_BYTES);
       if (!readsMany && !probe.takeSample()) continue;
       const command = cursor.decode();
@@ -349,7 +374,8 @@ export class KeyValueMachine implements StateMachine {
   }
 
   probeExpiry(context: ApplyContext, probe: ReadProbe): void {
-    const { keys, results, purges, discards } = this.#tables;
+    const { keys, leases, results, purges, discards, indexes } = this.#tables;
+    if (indexes.size > 0) leases.probeExpiry(context, probe);
     if (discards.isSweeping) probe.read(() => discards.planStep(context));
     if (purges.isSweeping) probe.read(() => purges.probeStep(context));
     if (keys.timers.size > 0) probe.read(() => keys.probeExpiry(context, probe));

@@ -1,7 +1,7 @@
 /**
  * The keys of a group with the tables that follow them. Every change of a key passes through `#change`, which updates
  * those tables and reports the change to watches. The history records a change before that, while the key still has its
- * previous value.
+ * previous value. The rules of indexes see all changes of a command before it makes them (indexes/).
  *
  * Invariants: a key's own record says what ends it; a key with a deadline has a timer for that deadline, unless its
  * expiry waits for an intent. A plain put need not read, so it may leave one stale timer, which is discarded when it
@@ -16,6 +16,11 @@ import { TimerIndex } from './expiry/timer-index.ts';
 import type { Timer } from './expiry/timer-records.ts';
 import type { HistoryRecorder } from './history/history-recorder.ts';
 import { DELETE, EXPIRED, PUT } from './history/segment.ts';
+import type { KeyChange, ListOperation, Released } from './indexes/index-rules.ts';
+import { IndexRules } from './indexes/index-rules.ts';
+import type { IndexTable } from './indexes/index-table.ts';
+import type { Deleter } from './indexes/released-entries.ts';
+import { ReleasedEntries } from './indexes/released-entries.ts';
 import type { Write } from './intents/intent-record.ts';
 import type { IntentTable } from './intents/intent-table.ts';
 import { keyLock } from './intents/lock-set.ts';
@@ -24,6 +29,7 @@ import { LeasedKeys } from './key-value/leased-keys.ts';
 import type { ReadProbe } from './read-probe.ts';
 import type { GroupStorage } from './side-records.ts';
 import type { ApplyContext } from './state-machine.ts';
+import { ENTRY_WORK_BYTES_MAX, KEY_WORK_BYTES } from './state-machine.ts';
 import type { KeyRecord, Lifetime } from './key-value/key-record.ts';
 import type { KeyAndRecord, KeyTable } from './key-value/key-table.ts';
 import { RestoreTable } from './key-value/restore-table.ts';
@@ -32,10 +38,16 @@ import { RestoreTable } from './key-value/restore-table.ts';
 type Cause = 'put' | 'delete' | 'expired' | 'touch' | 'dropped';
 
 const NO_LIFETIME: Lifetime = {};
+const NONE: readonly never[] = [];
+/** The work of updating one entry list or mark, or of releasing one entry. */
+const INDEX_WORK_BYTES = KEY_WORK_BYTES / 2;
+/** Indexes raise an entry's work no further, so that the expiry of records cannot crowd out the renewals of leases. */
+const INDEX_WORK_BYTES_MAX = 2 * ENTRY_WORK_BYTES_MAX;
 
 interface Neighbours {
   readonly intents: IntentTable;
   readonly history: HistoryRecorder;
+  readonly indexes: IndexTable;
   readonly invariants: Invariants;
 }
 
@@ -45,6 +57,9 @@ export class Keyspace {
   readonly leased: LeasedKeys;
   readonly timers: TimerIndex;
   readonly changes: ChangeSink;
+  readonly indexes: IndexTable;
+  readonly released: ReleasedEntries;
+  readonly #indexRules: IndexRules;
   readonly #intents: IntentTable;
   readonly #history: HistoryRecorder;
   readonly #invariants: Invariants;
@@ -59,13 +74,16 @@ export class Keyspace {
     table: KeyTable,
     metrics: Metrics,
     changes: ChangeSink,
-    { intents, history, invariants }: Neighbours,
+    { intents, history, indexes, invariants }: Neighbours,
   ) {
     this.table = table;
     this.restore = new RestoreTable(place);
     this.leased = new LeasedKeys(place);
     this.timers = new TimerIndex(place, (timer, context) => this.#onTimer(timer, context));
     this.changes = changes;
+    this.indexes = indexes;
+    this.released = new ReleasedEntries(indexes, table, (key) => this.#isLocked(key));
+    this.#indexRules = new IndexRules(indexes, table);
     this.#intents = intents;
     this.#history = history;
     this.#invariants = invariants;
@@ -123,12 +141,27 @@ export class Keyspace {
   probe(key: Uint8Array, readsRecord: boolean, probe: ReadProbe): void {
     if (readsRecord || this.#history.willKeepPrevious(key, false)) probe.read(() => this.get(key));
     if (this.timers.size > 0) probe.read(() => this.timers.deadlineOf(bytesToMapKey(key)));
+    this.probeIndexes(key, probe);
+  }
+
+  /** Reads what the rules of indexes read for a change of the key. */
+  probeIndexes(key: Uint8Array, probe: ReadProbe): void {
+    if (this.indexes.mayConcern(key)) this.#indexRules.probe(key, probe, (entry) => this.probe(entry, true, probe));
+  }
+
+  /** Reads what those rules read for the value or the covers of a put, or for an operation on an index. */
+  probeNamed(step: KeyChange | ListOperation, probe: ReadProbe): void {
+    if (this.indexes.mayConcern(step.key)) this.#indexRules.probeNamed(step, probe);
   }
 
   /** Reads what the expiry of an entry reads. */
   probeExpiry(context: ApplyContext, probe: ReadProbe): void {
-    for (const { id } of this.timers.peekDue(context))
-      if (probe.takeSample()) probe.read(() => this.get(mapKeyToBytes(id)));
+    for (const { id } of this.timers.peekDue(context)) {
+      if (!probe.takeSample()) continue;
+      const key = mapKeyToBytes(id);
+      probe.read(() => this.get(key));
+      this.probeIndexes(key, probe);
+    }
   }
 
   /** Applies a plain put, which is still encoded. */
@@ -136,6 +169,12 @@ export class Keyspace {
     const history = this.#history;
     // The encoding of a put ends with its value.
     const start = end - valueBytes;
+    if (this.indexes.mayConcern(bytes, keyStart, keyEnd))
+      this.#applyIndexRules(
+        [{ key: bytes.subarray(keyStart, keyEnd), value: bytes.subarray(start, end) }],
+        NONE,
+        context,
+      );
     let defers = false;
     if (history.admit(version, bytes, keyStart, keyEnd)) {
       const reads = history.readsPrevious(bytes, keyStart, keyEnd, true);
@@ -147,18 +186,35 @@ export class Keyspace {
 
   /** Gives the key a value without a lifetime. Like a plain put, it may leave a stale timer. */
   set(key: Uint8Array, version: Version, value: Uint8Array, context: ApplyContext): void {
+    if (this.indexes.mayConcern(key)) this.#applyIndexRules([{ key, value }], NONE, context);
     const defers = this.#record(PUT, version, key, value, undefined, context);
     this.#change('put', version, key, 0, key.length, value, 0, value.length, undefined, defers);
   }
 
-  /**
-   * Gives the key this record, which is a touch if its version is older than `revision`. Undefined deletes a key that
-   * exists.
-   */
+  /** Gives the key this record, which is a touch if its version is older than `revision`. Undefined deletes the key. */
   write(key: Uint8Array, record: KeyRecord | undefined, revision: Version, context: ApplyContext): void {
+    this.writeAll([{ key, record }], NONE, revision, context);
+  }
+
+  /** Makes the writes of one command, each like `write`, and then its operations on indexes. */
+  writeAll(
+    writes: readonly Write[],
+    operations: readonly ListOperation[],
+    revision: Version,
+    context: ApplyContext,
+  ): void {
+    const changes = this.#indexedChanges(writes, revision);
+    const released = this.#applyIndexRules(changes, operations, context);
+    for (const { key, record } of writes) this.#write(key, record, revision, context);
+    if (released.length > 0) this.released.dispose(released, changes, this.#deleterAt(revision, context));
+  }
+
+  #write(key: Uint8Array, record: KeyRecord | undefined, revision: Version, context: ApplyContext): void {
     if (record === undefined) {
       const found = this.get(key);
-      return this.remove(key, 'delete', revision, context, found?.version, found);
+      // A key that a transaction has created and deleted again leaves no trace.
+      if (found !== undefined) this.#remove(key, 'delete', revision, context, found.version, found);
+      return;
     }
     const { version, value } = record;
     if (version !== revision) return this.#touch(key, record);
@@ -171,6 +227,7 @@ export class Keyspace {
     const changes = writes.filter(({ key, record }) =>
       record ? record.version === revision : this.get(key) !== undefined,
     );
+    if (this.indexes.size > 0) this.#indexRules.announce(this.#indexedChanges(changes, revision));
     this.changes.prepared(
       revision,
       changes.map(({ key, record }) => ({ key, value: record?.value })),
@@ -183,10 +240,20 @@ export class Keyspace {
     this.#history.prepared(revision);
   }
 
-  /** Like `write`, without an event. */
-  writeAnnounced(key: Uint8Array, record: KeyRecord | undefined): void {
-    if (record === undefined) this.drop(key);
-    else this.#touch(key, record);
+  /** Like `writeAll`, without events. No event could report a deleted entry, so released ones become orphans. */
+  writeAnnounced(
+    writes: readonly Write[],
+    operations: readonly ListOperation[],
+    revision: Version,
+    context: ApplyContext,
+  ): void {
+    const changes = this.#indexedChanges(writes, revision);
+    const released = this.#applyIndexRules(changes, operations, context);
+    for (const { key, record } of writes) {
+      if (record === undefined) this.#drop(key);
+      else this.#touch(key, record);
+    }
+    if (released.length > 0) this.released.dispose(released, changes, undefined);
   }
 
   /** Expires a key out of turn if its TTL has run out, unless an intent has locked it. */
@@ -208,6 +275,22 @@ export class Keyspace {
     found?: KeyRecord,
   ): void {
     if (this.leased.isDropped(key)) return this.drop(key, version);
+    const released = this.indexes.mayConcern(key)
+      ? this.#applyIndexRules([{ key, value: undefined }], NONE, context)
+      : NONE;
+    this.#remove(key, cause, revision, context, version, found);
+    if (released.length > 0) this.released.dispose(released, NONE, this.#deleterAt(revision, context));
+  }
+
+  #remove(
+    key: Uint8Array,
+    cause: 'delete' | 'expired',
+    revision: Version,
+    context: ApplyContext,
+    version: Version,
+    found: KeyRecord | undefined,
+  ): void {
+    if (this.leased.isDropped(key)) return this.#drop(key, version);
     this.#removedVersionMax = Math.max(this.#removedVersionMax, version);
     const defers = this.#record(
       cause === 'delete' ? DELETE : EXPIRED,
@@ -223,8 +306,51 @@ export class Keyspace {
 
   /** Like `remove`, without an event. Without a `version`, it reads the key's. */
   drop(key: Uint8Array, version: Version = 0): void {
+    const released = this.indexes.mayConcern(key)
+      ? this.#indexRules.apply([{ key, value: undefined }], NONE).released
+      : NONE;
+    this.#drop(key, version);
+    if (released.length > 0) this.released.dispose(released, NONE, undefined);
+  }
+
+  #drop(key: Uint8Array, version: Version = 0): void {
     this.#removedVersionMax = Math.max(this.#removedVersionMax, version || (this.get(key)?.version ?? 0));
     this.#change('dropped', 0, key, 0, key.length, undefined, 0, 0, NO_LIFETIME, false);
+  }
+
+  /** The writes that may concern an index. A touch concerns none. */
+  #indexedChanges(writes: readonly Write[], revision: Version): readonly KeyChange[] {
+    if (this.indexes.size === 0) return NONE;
+    return writes
+      .filter(
+        ({ key, record }) => (record === undefined || record.version === revision) && this.indexes.mayConcern(key),
+      )
+      .map(({ key, record, covers, covered }) => ({ key, value: record?.value, covers, covered }));
+  }
+
+  /** Returns the released entries. Only a removal or a write that covers an index releases any. */
+  #applyIndexRules(
+    changes: readonly KeyChange[],
+    operations: readonly ListOperation[],
+    context: ApplyContext,
+  ): readonly Released[] {
+    if (changes.length + operations.length === 0) return NONE;
+    const { released, roles } = this.#indexRules.apply(changes, operations);
+    const workBytes = INDEX_WORK_BYTES * (roles + operations.length + released.length);
+    context.workBytes += Math.max(0, Math.min(workBytes, INDEX_WORK_BYTES_MAX - context.workBytes));
+    return released;
+  }
+
+  /**
+   * Undefined if no entry may be deleted now. A restore may still bring its record, and a large command nearly fills a
+   * segment of the history.
+   */
+  #deleterAt(revision: Version, context: ApplyContext): Deleter | undefined {
+    if (this.restore.isUnfinished || context.isLarge) return undefined;
+    return {
+      revision,
+      delete: (entry, found) => this.#remove(entry, 'delete', revision, context, found.version, found),
+    };
   }
 
   #touch(key: Uint8Array, record: KeyRecord): void {
@@ -275,8 +401,14 @@ export class Keyspace {
   }
 
   #checkUnlocked(key: Uint8Array, start: number, end: number): void {
-    const isLocked = this.#intents.size > 0 && this.#intents.isLocked(keyLock(key.subarray(start, end)));
-    this.#invariants.check(!isLocked, 'nothing changes a key that an intent has locked');
+    this.#invariants.check(
+      !this.#isLocked(key.subarray(start, end)),
+      'nothing changes a key that an intent has locked',
+    );
+  }
+
+  #isLocked(key: Uint8Array): boolean {
+    return this.#intents.size > 0 && this.#intents.isLocked(keyLock(key));
   }
 
   /**
@@ -315,14 +447,17 @@ export class Keyspace {
     if (this.leased.leaseOf(name) === undefined) this.timers.cancel(name);
   }
 
-  /** Each key that expires takes a revision of its own. */
+  /** Each key that expires takes a revision of its own. Returns the size of its value and its index entries. */
   #onTimer(timer: Timer, context: ApplyContext): number {
     const key = mapKeyToBytes(timer.id);
     const found = this.get(key);
+    let releasedBytes = 0;
     if (found?.deadlineMs === timer.atMs && !this.#intents.deferExpiry(keyLock(key))) {
-      this.remove(key, 'expired', context.nextRevision(), context, found.version, found);
+      const revision = context.nextRevision();
+      this.remove(key, 'expired', revision, context, found.version, found);
       this.#expirations.add(1);
+      releasedBytes = this.released.bytesAt(revision);
     }
-    return found?.value.length ?? 0;
+    return (found?.value.length ?? 0) + releasedBytes;
   }
 }

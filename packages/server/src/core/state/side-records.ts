@@ -42,6 +42,8 @@ export const sideKinds = {
   largeCommits: 18,
   backups: 19,
   discards: 20,
+  indexRegistration: 21,
+  indexRecord: 22,
 } as const;
 
 const readOnDemand: readonly unknown[] = [
@@ -50,6 +52,7 @@ const readOnDemand: readonly unknown[] = [
   sideKinds.result,
   sideKinds.resultDeadline,
   sideKinds.historySegment,
+  sideKinds.indexRecord,
 ];
 
 /** Whether a replica reads this record only when it needs it, and not when it opens. */

@@ -5,6 +5,7 @@ import type { DiscardTable } from './discard-table.ts';
 import type { Overdue, OverdueTable } from './overdue.ts';
 import type { GroupHistory } from './history/group-history.ts';
 import type { ResultTable } from './idempotency/result-table.ts';
+import type { IndexReader, IndexTable } from './indexes/index-table.ts';
 import type { CommitRecord, DecisionTable } from './intents/decision-table.ts';
 import type { Intent } from './intents/intent-record.ts';
 import type { IntentTable } from './intents/intent-table.ts';
@@ -31,6 +32,7 @@ export interface Tables {
   readonly largeCommits: LargeCommitTable;
   readonly backups: BackupTable;
   readonly discards: DiscardTable;
+  readonly indexes: IndexTable;
 }
 
 /** A copy of the tables for a cluster snapshot, which later entries do not change. */
@@ -40,4 +42,6 @@ export interface PinnedTables {
   readonly intents: readonly Intent[];
   readonly commits: readonly (CommitRecord & { readonly home: GroupId })[];
   readonly overdue: Overdue | undefined;
+  readonly indexes: IndexReader & { readonly unflushedBytes: number };
+  readonly isRestoring: boolean;
 }

@@ -81,6 +81,8 @@ export async function readCluster(
       await findLinks(replayed, links, (keys) =>
         pace(`checking group ${group.id} of ${partitions.length}: ${keys} keys`),
       );
+      // Corrupt marks must disqualify the replica now, because the backup is written from the chosen one.
+      for (const { records } of replayed.marks()) await pace(`checking ${records.length} marks of group ${group.id}`);
       return replayed;
     };
     let chosen = await readNewest(group, whole, (replica, isComplete) =>

@@ -1,10 +1,12 @@
 /** A replica after its accepted log. State: a view of its stored state, under the replayed changes in memory. */
 import type { BackupEntry } from '@kvorum/client/core';
+import type { SavedMarks } from '@kvorum/client/internal';
 import type { GroupId, KeyRange, Version } from '@kvorum/common';
 import type { HistoryPolicy } from '@kvorum/common/internal';
 import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import { allKeys } from '../../adapters/storage/lsm-tree/sorted-table.ts';
 import { storedApplied } from '../../core/state/group-state.ts';
+import { IndexTable } from '../../core/state/indexes/index-table.ts';
 import { DecisionTable } from '../../core/state/intents/decision-table.ts';
 import { IntentTable } from '../../core/state/intents/intent-table.ts';
 import type { KeyRecord } from '../../core/state/key-value/key-record.ts';
@@ -92,6 +94,18 @@ export class ReplayedGroup {
     }
   }
 
+  /** The marks of the indexes, in pages that each fit a block of a backup. Throws CorruptRecord. */
+  *marks(): Iterable<SavedMarks> {
+    const { indexes } = this.tables;
+    for (const index of indexes.registrations) {
+      for (let after: number | undefined = 0; after !== undefined;) {
+        const { marks, next } = indexes.marksAfter(index, after);
+        if (marks.length > 0) yield { marker: index.marker, records: marks.map(({ record }) => record) };
+        after = next;
+      }
+    }
+  }
+
   /** The TTL that the record had left at the replica's last entry. */
   remainingMs({ deadlineMs }: KeyRecord): number | undefined {
     return deadlineMs === undefined ? undefined : Math.max(0, Math.ceil(deadlineMs - this.#logMs));
@@ -117,5 +131,7 @@ function storedTables(place: GroupStorage): PinnedTables {
     intents: [...new IntentTable(place).all],
     commits: [...new DecisionTable(place).commits].map((commit) => ({ ...commit, home: group })),
     overdue: undefined,
+    indexes: new IndexTable(place, new RecordCache(0)),
+    isRestoring: false,
   };
 }

@@ -165,6 +165,12 @@ async function writeBackup(
       total += keys;
       userTotal += userKeys;
     }
+    for (const [group, replayed] of groups) {
+      for (const marks of replayed.marks()) {
+        yield encodeBackupBlock({ type: 'marks', ...marks });
+        await pace(`writing the marks of group ${group}`);
+      }
+    }
     yield encodeBackupBlock({ type: 'group', group: SALVAGED });
     if (hasUnfinishedRestore) yield encodeBackupBlock({ type: 'group', group: DURING_RESTORE });
     // Without this section, `verify` and `restore` name the links that have no pages, and restore none of them.

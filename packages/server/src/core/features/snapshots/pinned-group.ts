@@ -9,7 +9,9 @@
  * that moment.
  */
 import type { GroupReply, Served } from '@kvorum/common';
+import { isIndexQuery } from '@kvorum/common/internal';
 import { refusal } from '../../messages/replies.ts';
+import { answerIndexQuery } from '../../state/indexes/index-answers.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
 import { answerWithLifetimes } from '../../state/key-value/answer-with-lifetimes.ts';
 import type { PinnedTables } from '../../state/tables.ts';
@@ -48,7 +50,7 @@ export class PinnedGroup {
 
   /** The approximate memory of the unflushed changes. */
   get bytes(): number {
-    return this.#copy.keys.unflushedBytes;
+    return this.#copy.keys.unflushedBytes + this.#copy.indexes.unflushedBytes;
   }
 
   /**
@@ -62,6 +64,10 @@ export class PinnedGroup {
 
   read(query: SnapshotRead['query']): GroupReply {
     const { served } = this;
+    if (isIndexQuery(query)) {
+      const hasStaleLists = this.#copy.intents.length > 0;
+      return { ...answerIndexQuery({ ...this.#copy, hasStaleLists }, query), served };
+    }
     if (query.type !== 'get' && query.type !== 'scan')
       return refusal('bad-request', 'a snapshot answers only gets and scans');
     const keys = this.#copy.keys.without(this.#copy.overdue);

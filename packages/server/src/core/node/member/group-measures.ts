@@ -36,6 +36,8 @@ const totals = [
   ['lock_claims', 'lockClaims'],
   ['intents', 'intents'],
   ['commit_records', 'commitRecords'],
+  ['index_unsettled_records', 'unsettledRecords'],
+  ['index_orphaned_entries', 'orphanedEntries'],
   ['history_bytes', 'historyBytes'],
 ] as const;
 

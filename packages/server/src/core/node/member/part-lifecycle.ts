@@ -43,6 +43,7 @@ function inOrder(parts: MemberParts): readonly MemberPart[] {
     parts.router,
     parts.waves,
     parts.transactions, // Before `quotaGuard`, whose refusals at a stop must not make a transaction send a request.
+    parts.indexSweeper,
     parts.firstCounts,
     parts.unlinkedNotes,
     parts.quotaGuard,

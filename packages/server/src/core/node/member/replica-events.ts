@@ -5,6 +5,7 @@ import type { LayoutManager } from '../../cluster/membership/layout-manager.ts';
 import type { LeaderBalancer } from '../../cluster/membership/leader-balancer.ts';
 import type { LearnerGroups } from '../../cluster/membership/learner-groups.ts';
 import type { PeerLiveness } from '../../cluster/peers/liveness.ts';
+import type { IndexSweeper } from '../../features/indexes/index-sweeper.ts';
 import type { ClusterSnapshots } from '../../features/snapshots/cluster-snapshots.ts';
 import type { WatchHub } from '../../features/watch/watch-hub.ts';
 import type { Flusher } from '../../replication/flush/flusher.ts';
@@ -27,6 +28,7 @@ interface EventHandlers {
   readonly eventLog: GroupEventLog;
   readonly exports: Exports;
   readonly flusher: Flusher;
+  readonly indexSweeper: IndexSweeper;
   readonly layoutApplier: LayoutApplier;
   readonly layouts: LayoutManager;
   readonly learning: LearnerGroups;
@@ -60,6 +62,7 @@ export class ReplicaEvents {
         this.#options.onElected?.(group, event.term.number, eventLog.reasonToLead(group));
         if (group === METADATA_GROUP) layouts.onLeadingMetadata();
         layoutApplier.proposeConfigurations();
+        this.#handlers.indexSweeper.wake(group);
         return;
       case 'heartbeat-changed':
         liveness.broadcast(group);
@@ -111,20 +114,22 @@ export class ReplicaEvents {
   }
 
   onClosed(group: GroupId): void {
-    const { liveness, sender, receiver, eventLog, watches } = this.#handlers;
+    const { liveness, sender, receiver, eventLog, watches, indexSweeper } = this.#handlers;
     liveness.onReplicaChanged();
     sender.forget(group);
     receiver.forget(group);
     eventLog.forget(group);
     watches.closeGroup(group);
+    indexSweeper.forget(group);
   }
 
   #onApplied(group: GroupId): void {
-    const { flusher, watches, exports, snapshots, layouts } = this.#handlers;
+    const { flusher, watches, exports, snapshots, indexSweeper, layouts } = this.#handlers;
     flusher.onApplied(group);
     watches.onApplied(group);
     exports.onApplied(group);
     snapshots.pins.onApplied(group);
+    indexSweeper.wake(group);
     if (group === METADATA_GROUP) layouts.onMetadataApplied();
   }
 }

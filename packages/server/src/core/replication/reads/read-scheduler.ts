@@ -70,6 +70,7 @@ const REFUSALS_AT_ONCE_MAX = 128;
  */
 const FEW_READS_PER_GROUP = 4;
 const KEY_QUERIES: readonly (Query | GetBlock)['type'][] = [
+  'index-entry',
   'get',
   'gets',
   'ttl',

@@ -7,6 +7,8 @@
 import type { Command, GetBlock, Problem, Query, ReadReply } from '@kvorum/common';
 import { bytesToMapKey, GetCursor } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
+import { bucketPrefixOf } from '@kvorum/common/internal';
+import { recordNamedBy } from '../indexes/index-records.ts';
 import type { Work } from './transaction.ts';
 import { failsChecks } from './transaction.ts';
 import type { Tables } from '../tables.ts';
@@ -37,7 +39,7 @@ export function conflictOfCommand(
 
 /** Returns undefined if no intent can change the reply. */
 export function conflictOfRead(tables: Tables, query: Query | GetBlock, reply: ReadReply): Blocked | undefined {
-  return blockedBy(tables, locksOfRead(query, reply));
+  return blockedBy(tables, locksOfRead(query, reply)) ?? blockedBy(tables, locksOfRecords(query, reply));
 }
 
 /**
@@ -71,21 +73,31 @@ function blockedBy({ intents, group }: Tables, wanted: Locks | undefined): Block
   return { code: 'busy', message, wanted };
 }
 
+/** The locks of the records that an answer has read for its entries. */
+function locksOfRecords(query: Query | GetBlock, reply: ReadReply): Locks | undefined {
+  if (!('marker' in query) || query.detail === 'holders' || reply.type !== 'index-entries') return undefined;
+  const prefix = bucketPrefixOf(query.marker) as Uint8Array;
+  const records = reply.entries.flatMap(({ holder }) => recordNamedBy(prefix, holder) ?? []);
+  return { shared: records.map(keyLock), exclusive: NONE };
+}
+
 function locksOfRead(query: Query | GetBlock, reply: ReadReply): Locks | undefined {
   switch (query.type) {
     case 'get':
     case 'ttl':
     case 'record':
+    case 'index-entry':
       return { shared: [keyLock(query.key)], exclusive: NONE };
     case 'gets': {
       const shared: string[] = [];
       for (const get = new GetCursor(query); get.next();) shared.push(keyLock(get.decode().key));
       return { shared, exclusive: NONE };
     }
-    case 'scan': {
+    case 'scan':
+    case 'index-entries': {
       // Only the part of the range that the page covers.
       const { key: start, end, reverse } = query;
-      const next = reply.type === 'page' ? reply.next : undefined;
+      const next = reply.type === 'page' || reply.type === 'index-entries' ? reply.next : undefined;
       return rangeLock(reverse ? { start: next ?? start, end } : { start, end: next ?? end }, false);
     }
     case 'history':
@@ -96,6 +108,8 @@ function locksOfRead(query: Query | GetBlock, reply: ReadReply): Locks | undefin
     case 'removals':
     case 'usage':
     case 'quota-use':
+    case 'index-marks':
+    case 'index-list':
       return undefined;
   }
 }

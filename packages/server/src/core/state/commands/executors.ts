@@ -5,9 +5,11 @@ import type { Answer, Command, FenceCommand, Query, Version } from '@kvorum/comm
 import { answerQuery, FENCE_REVISION_JUMP } from '@kvorum/common';
 import { hasRule } from '@kvorum/common/internal';
 import { resultName } from '../idempotency/result-records.ts';
+import { answerIndexQuery } from '../indexes/index-answers.ts';
 import type { Footprint } from './footprints.ts';
 import { onGroup, onIntents, onKey, onLease, onLock, onRange, onSteps } from './footprints.ts';
 import { historyPage } from './history-page.ts';
+import { clean, register, unregister } from './index-commands.ts';
 import { executeOnce } from './execute-once.ts';
 import { CONFLICT, conflictOfCommand } from './conflicts.ts';
 import { decide, decideParts, ENDED, finish, forget, prepareShare, resolve } from './two-phase-commands.ts';
@@ -91,6 +93,15 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
       code: 'bad-request',
       message: 'reserve needs a request of its own, which names the reservation',
     }),
+  },
+  'index-register': {
+    probe: ({ keys }, { key }, probe) => probe.read(() => keys.get(key)),
+    run: ({ keys }, ...rest) => register(keys, ...rest),
+  },
+  'index-unregister': { run: ({ keys }, command) => unregister(keys, command) },
+  'index-clean': {
+    probe: ({ indexes }, _, probe) => probe.read(() => indexes.nextToClean()),
+    run: ({ keys }, _, revision, context) => clean(keys, revision, context),
   },
   'record-backup': {
     run: ({ backups, keys }, command, version, { header }) => {
@@ -178,6 +189,14 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
       return historyPage(tables.history.view, query, now.logMs);
     case 'usage':
       return usagePage(keys.table.without(overdue), query);
+    case 'index-marks':
+    case 'index-entry':
+    case 'index-entries':
+    case 'index-list':
+      return answerIndexQuery(
+        { indexes: tables.indexes, keys: keys.table, overdue, isRestoring: keys.restore.isUnfinished },
+        query,
+      );
     case 'quota-use':
       if (query.intent !== undefined) return { type: 'quota-use', uses: tables.usage.reportIntent(query.intent) };
       return { type: 'quota-use', uses: tables.usage.report(query.isExact) };
@@ -197,6 +216,7 @@ function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyCon
   if (isEmpty) tables.backups.forgetLastBackup();
   if (discardsPages) tables.discards.discardBefore(version, context);
   tables.leases.endAll(version);
+  tables.indexes.distrustAll(version);
   tables.keys.changes.reset(version, 'fenced');
   tables.history.trimmer.reset(version, 'fenced');
   return { type: 'fenced', version };

@@ -5,6 +5,7 @@
 import type { BasicCommand, Command, DeleteRangeCommand, LeaseCommand, LockCommand } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
 import type { FinishCommand, Steps } from '@kvorum/common/internal';
+import { isIndexStep } from '@kvorum/common/internal';
 import type { Locks } from '../intents/lock-set.ts';
 import { EVERYTHING, keyLock, leaseLock, lockedBy, rangeLock } from '../intents/lock-set.ts';
 import type { ReadProbe } from '../read-probe.ts';
@@ -12,6 +13,7 @@ import type { ApplyContext } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
 import type { Tables } from '../tables.ts';
 import { locksOfSteps } from './conflicts.ts';
+import { passesIndexCheck } from './index-commands.ts';
 import { firstKeysOf, hasKeys } from './key-commands.ts';
 import { hasLostPart } from './lease-commands.ts';
 import type { Work } from './transaction.ts';
@@ -38,9 +40,15 @@ const exclusive = (name: string): Locks => ({ shared: NONE, exclusive: [name] })
 
 export const onKey: Footprint<BasicCommand> = {
   locks: (_, { key }) => exclusive(keyLock(key)),
-  probe: ({ keys, overdue, history }, { type, key }, probe) => {
+  probe: ({ keys, overdue, history }, command, probe) => {
+    const { type, key } = command;
+    if (type !== 'delete' && type !== 'add')
+      keys.probeNamed({ key, value: type === 'put' ? command.value : command.next }, probe);
     if (type === 'delete' || type === 'add' || overdue.mayExist) keys.probe(key, true, probe);
-    else if (type !== 'put' || history.recorder.willKeepPrevious(key, true)) probe.read(() => keys.get(key));
+    else {
+      if (type !== 'put' || history.recorder.willKeepPrevious(key, true)) probe.read(() => keys.get(key));
+      keys.probeIndexes(key, probe);
+    }
   },
   expire: (tables, { key }, context) => expireKey(tables, key, context),
 };
@@ -53,12 +61,17 @@ export const onSteps: Footprint<Steps> = {
     return locksOfSteps(tables, steps, entry);
   },
   probe: ({ keys, overdue: { mayExist } }, { checks, operations }, probe) => {
-    for (const { type, key } of checks) {
+    for (const check of checks) {
+      const { type, key } = check;
       if (type === 'lock') continue;
       if (mayExist) keys.probe(key, true, probe);
-      else probe.read(() => keys.get(key));
+      if (isIndexStep(check)) probe.read(() => passesIndexCheck(keys, check));
+      else if (!mayExist) probe.read(() => keys.get(key));
     }
-    for (const operation of operations) keys.probe(operation.key, mayExist || !isBlind(operation), probe);
+    for (const operation of operations) {
+      keys.probe(operation.key, mayExist || !isBlind(operation), probe);
+      if (operation.type === 'put' || 'marker' in operation) keys.probeNamed(operation, probe);
+    }
   },
   expire: (tables, { checks, operations }, context) => {
     for (const step of [...checks, ...operations]) {
@@ -82,6 +95,9 @@ export const onLease: Footprint<Extract<LeaseCommand, { lease: number }>> = {
     const endsLease = command.type !== 'lease-link' || hasLostPart(leases.get(command.lease), command.part);
     return endsLease ? exclusive(leaseLock(command.lease)) : undefined;
   },
+  probe: ({ leases, indexes }, { type, lease }, probe) => {
+    if (indexes.size > 0 && (type === 'lease-revoke' || type === 'lease-break')) leases.probeEnd(lease, probe);
+  },
   expire: ({ leases }, { lease }, context) => leases.expireIfDue(lease, context),
 };
 
@@ -102,8 +118,15 @@ export const onIntents: Footprint<FinishCommand> = {
     const [{ commit, abort }] = intents.divide(fates);
     for (const revision of [...commit, ...abort]) probe.read(() => history.recorder.probeFinish(revision));
     for (const revision of commit)
-      for (const { key, record } of intents.get(revision)?.writes ?? NONE)
+      for (const { key, record, covers } of intents.get(revision)?.writes ?? NONE) {
         keys.probe(key, record?.version !== revision, probe);
+        keys.probeNamed({ key, value: record?.value, covers }, probe);
+      }
+    for (const revision of commit)
+      for (const operation of intents.get(revision)?.listOperations ?? NONE) {
+        keys.probeIndexes(operation.key, probe);
+        keys.probeNamed(operation, probe);
+      }
     for (const revision of [...commit, ...abort])
       for (const locked of intents.get(revision)?.overdue.map(lockedBy) ?? NONE)
         if (typeof locked !== 'number') keys.probe(locked, true, probe);

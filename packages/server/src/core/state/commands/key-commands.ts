@@ -84,13 +84,17 @@ export function deleteRange(
 ): RangeDeleted {
   const { batch, bytes, next } = firstKeysOf(keys, command);
   let count = 0;
+  let removed = 0;
   for (const found of batch) {
+    // The entries of the records count too. They sort before the records, so none of them is left in the batch.
+    if (keys.released.isCrowded(revision)) break;
+    removed += 1;
     const hasExpired = overdue?.hasKey(found.key, found) === true;
     keys.remove(found.key, hasExpired ? 'expired' : 'delete', revision, context, revision, found);
     if (!hasExpired) count += 1;
   }
   context.workBytes += bytes + KEY_WORK_BYTES * (1 + batch.length);
-  return { type: 'range-deleted', count, next };
+  return { type: 'range-deleted', count, next: batch[removed]?.key ?? next };
 }
 
 export function hasKeys(keys: Keyspace, ignoresPages: boolean): boolean {

@@ -26,11 +26,13 @@ import {
   TRANSACTION_BYTES_MAX,
   TRANSACTION_READ_BYTES_MAX,
 } from '@kvorum/common';
-import type { Failed, Steps, TransactionOutcome } from '@kvorum/common/internal';
-import { hasRule } from '@kvorum/common/internal';
+import type { Failed, IndexCheck, IndexOperation, Steps, TransactionOutcome } from '@kvorum/common/internal';
+import { hasRule, isIndexStep } from '@kvorum/common/internal';
+import type { Awareness, ListOperation } from '../indexes/index-rules.ts';
 import type { Write } from '../intents/intent-record.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import type { ApplyContext } from '../state-machine.ts';
+import { passesIndexCheck } from './index-commands.ts';
 import { applyUpdate } from './key-commands.ts';
 import type { KeyRecord, Lifetime } from '../key-value/key-record.ts';
 import { keptLifetime } from '../key-value/key-record.ts';
@@ -42,13 +44,14 @@ export interface Draft {
   readonly version: Version;
   /** The latest write of each key, in the order in which the keys were first written. */
   readonly writes: readonly Write[];
+  readonly listOperations: readonly ListOperation[];
   readonly restoredKeys: number;
   readonly results: readonly StepResult[];
 }
 
 export type Work = Pick<ApplyContext, 'workBytes'>;
 type Context = Pick<ApplyContext, 'principal' | 'logMs' | 'header'>;
-type KeyCheck = Exclude<TransactionCheck, { type: 'lock' }>;
+type KeyCheck = Exclude<TransactionCheck, { type: 'lock' } | IndexCheck>;
 
 export function prepare(
   keys: Keyspace,
@@ -74,13 +77,10 @@ export function failsChecks(keys: Keyspace, leases: LeaseTable, { checks }: Step
 
 export function commit(
   keys: Keyspace,
-  { version, writes, restoredKeys, results }: Draft,
+  { version, writes, listOperations, restoredKeys, results }: Draft,
   context: ApplyContext,
 ): Committed {
-  for (const { key, record } of writes) {
-    // A key that the transaction has created and deleted again leaves no trace.
-    if (record !== undefined || keys.get(key) !== undefined) keys.write(key, record, version, context);
-  }
+  keys.writeAll(writes, listOperations, version, context);
   keys.restore.countRestored(restoredKeys);
   return { type: 'committed', version, results };
 }
@@ -101,6 +101,7 @@ class Transaction {
   readonly #version: Version;
   readonly #context: Context;
   readonly #writes = new Map<string, Write>();
+  readonly #listOperations: ListOperation[] = [];
   #replyBytes = 0;
   #restoredKeys = 0;
   #namesLease = false;
@@ -120,6 +121,10 @@ class Transaction {
     const failed: FailedCheck[] = [];
     for (const [index, check] of checks.entries()) {
       if (check.type === 'lock') continue;
+      if (isIndexStep(check)) {
+        if (!passesIndexCheck(this.#keys, check)) failed.push({ index, version: 0, value: undefined });
+        continue;
+      }
       const found = this.#read(check.key);
       if (this.readBytes > TRANSACTION_READ_BYTES_MAX) return 'too-large';
       const isRestore = check.type === 'version' && restore.operationOf(check.key, check.version) === 'restore-key';
@@ -142,7 +147,14 @@ class Transaction {
     }
     if (this.#namesLease && !this.#leases.hasRoomForKeys(this.#writes)) return 'limit-exceeded';
     const writes = [...this.#writes.values()];
-    return { type: 'draft', version: this.#version, writes, restoredKeys: this.#restoredKeys, results };
+    return {
+      type: 'draft',
+      version: this.#version,
+      writes,
+      listOperations: this.#listOperations,
+      restoredKeys: this.#restoredKeys,
+      results,
+    };
   }
 
   #read(key: Uint8Array): KeyRecord | undefined {
@@ -161,13 +173,17 @@ class Transaction {
   }
 
   #step(operation: TransactionOperation): StepResult | Failed | FailureCode {
+    if (isIndexStep(operation)) return this.#indexStep(operation);
     const { key } = operation;
     const found = isBlind(operation) ? undefined : this.#read(key);
     const given = 'expiry' in operation ? this.#lifetime(operation.expiry, found) : undefined;
     // A touch keeps the version, and so the TTL that the version was written with.
     const lifetime = operation.type === 'touch' ? { ...given, ttlMs: found?.ttlMs } : given;
-    const write = (value?: Uint8Array, version = this.#version): void =>
-      void this.#writes.set(bytesToMapKey(key), { key, record: value && { version, value, ...lifetime } });
+    const write = (value?: Uint8Array, version = this.#version): void => {
+      const name = bytesToMapKey(key);
+      const { covers, covered } = awarenessOf(operation, this.#writes.get(name));
+      this.#writes.set(name, { key, record: value && { version, value, ...lifetime }, covers, covered });
+    };
     switch (operation.type) {
       case 'put':
         write(operation.value);
@@ -194,6 +210,18 @@ class Transaction {
           write(copyBytes(found.value), operation.type === 'touch' ? found.version : this.#version);
         return { type: 'touched', existed: found !== undefined };
     }
+  }
+
+  #indexStep(operation: IndexOperation): StepResult {
+    const { key } = operation;
+    const found = isBlind(operation) ? undefined : this.#read(key);
+    if (operation.type === 'delete-entry') {
+      if (found !== undefined && equalBytes(found.value, operation.holder))
+        this.#writes.set(bytesToMapKey(key), { key, record: undefined, covered: true });
+    } else if (operation.type === 'cover' && found === undefined)
+      this.#listOperations.push({ type: 'cover', key, marker: operation.marker, entries: [] });
+    else this.#listOperations.push(operation);
+    return { type: 'touched', existed: found !== undefined };
   }
 
   #lifetime(expiry: Expiry, found: Lifetime | undefined): Lifetime | undefined {
@@ -240,10 +268,18 @@ class Transaction {
 
 /** Whether the operation does not read its key. */
 export function isBlind(operation: TransactionOperation): boolean {
+  if (isIndexStep(operation)) return operation.type !== 'cover' && operation.type !== 'delete-entry';
   return operation.type === 'put' && operation.expiry.type !== 'keep' && operation.expiry.type !== 'initial-ttl';
+}
+
+/** A change of the expiry keeps the value, and so what an earlier write of the transaction has covered. */
+function awarenessOf(operation: TransactionOperation, earlier: Write | undefined): Awareness {
+  if (operation.type === 'put' || operation.type === 'delete') return operation;
+  return operation.type === 'add' ? {} : (earlier ?? {});
 }
 
 function passesCheck(check: KeyCheck, found: KeyRecord | undefined): boolean {
   if (check.type === 'version') return (found?.version ?? 0) === check.version;
+  if (check.type === 'absent-or-value') return found === undefined || equalBytes(found.value, check.value);
   return found !== undefined && (check.type === 'exists' || equalBytes(found.value, check.value));
 }

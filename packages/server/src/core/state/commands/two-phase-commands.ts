@@ -47,6 +47,7 @@ export function prepareShare(
   const isDraft = prepared.type === 'draft';
   const locks = locksOfSteps(tables, command, undefined, !isDraft);
   const writes = isDraft ? prepared.writes.map((write) => withoutTouchedValue(write, revision)) : [];
+  const listOperations = isDraft ? prepared.listOperations : [];
   const shared = isDraft ? locks.shared : [...locks.shared, ...locks.exclusive];
   const exclusive = isDraft ? locks.exclusive : [];
   const { home, base } = command;
@@ -54,7 +55,18 @@ export function prepareShare(
   if (isPart) context.workBytes += KEY_WORK_BYTES * Math.max(shared.length, exclusive.length);
   if (isStrictMode())
     invariants.check(intents.blockerOf({ shared, exclusive }) === Infinity, 'a new intent conflicts with no open one');
-  intents.add({ revision, home, base, isPart, logMs: context.logMs, shared, exclusive, writes, overdue: [] });
+  intents.add({
+    revision,
+    home,
+    base,
+    isPart,
+    logMs: context.logMs,
+    shared,
+    exclusive,
+    writes,
+    listOperations,
+    overdue: [],
+  });
   keys.announce(writes, revision, home, context);
   return {
     type: 'verdict',
@@ -146,12 +158,15 @@ function finishIntent(tables: Tables, revision: Version, isCommitted: boolean, c
 }
 
 /** Only a recovery can have removed a key or ended a lease that the intent had locked. */
-function applyWrites({ keys, leases }: Tables, { revision, writes }: Intent, context: ApplyContext): void {
-  for (const { key, record } of writes) {
+function applyWrites({ keys, leases }: Tables, intent: Intent, context: ApplyContext): void {
+  const { revision, listOperations } = intent;
+  const writes: Write[] = [];
+  for (const { key, record, covers, covered } of intent.writes) {
     const isGone = record === undefined || (record.lease !== undefined && leases.get(record.lease) === undefined);
     const found = isGone || record.version !== revision ? keys.get(key) : record;
     if (found === undefined) continue;
-    keys.writeAnnounced(key, isGone ? undefined : { ...record, value: found.value });
+    writes.push({ key, record: isGone ? undefined : { ...record, value: found.value }, covers, covered });
     context.workBytes += KEY_WORK_BYTES + found.value.length;
   }
+  keys.writeAnnounced(writes, listOperations, revision, context);
 }

@@ -8,19 +8,32 @@
  * Unix time follows in the same way. In a part of a large transaction (cluster version
  * 5), the bytes 0 and 1 precede the home.
  *
+ * If the intent maintains an index (cluster version 8), the TTLs and Unix times are present. Then come for each write
+ * `covered` (`bool`) and the list of its covers, and last the list of operations on entry lists, each with its type
+ * (`LIST_OPERATIONS`), its key and its fields as on the wire.
+ *
  * A write is a key and a version, which is 0 for a delete. Any other version is followed by the deadline and the lease,
  * each 0 for none, and the value. A version below the intent's revision changes only the expiry, and has an empty
  * value.
  */
 import type { GroupId, Reader, Version, Writer } from '@kvorum/common';
-import { bytesToMapKey, copyBytes, FRAME_BYTES_MAX, mapKeyToBytes } from '@kvorum/common';
-import { EXTENDED_TRANSACTION_STEPS_MAX, readKindAndGroup, writeKindAndGroup } from '@kvorum/common/internal';
+import { bytesToMapKey, copyBytes, decodeAll, FRAME_BYTES_MAX, mapKeyToBytes, readKind } from '@kvorum/common';
+import {
+  EXTENDED_TRANSACTION_STEPS_MAX,
+  readCoverage,
+  readIndexOperation,
+  readKindAndGroup,
+  writeCoverage,
+  writeIndexStep,
+  writeKindAndGroup,
+} from '@kvorum/common/internal';
+import type { Awareness, ListOperation } from '../indexes/index-rules.ts';
 import type { KeyRecord } from '../key-value/key-record.ts';
 import type { RecordKind } from '../side-records.ts';
 import { SIDE_RECORD, sideKinds } from '../side-records.ts';
 import type { NamedLocks } from './lock-set.ts';
 
-export interface Write {
+export interface Write extends Awareness {
   readonly key: Uint8Array;
   /** Undefined for a delete. */
   readonly record: KeyRecord | undefined;
@@ -41,6 +54,8 @@ export interface Intent extends NamedLocks {
    * value.
    */
   readonly writes: readonly Write[];
+  /** The operations on indexes that follow the writes. The intent holds their keys exclusively. */
+  readonly listOperations: readonly ListOperation[];
   /** The keys and leases whose expiry waits for it. It holds them exclusively. */
   readonly overdue: readonly string[];
 }
@@ -51,18 +66,25 @@ const NAMES_MAX = 3 * 2 * EXTENDED_TRANSACTION_STEPS_MAX;
 /** The optional fields that follow the writes, in this order. Each is stored for all writes, with 0 for none. */
 const NOTES = ['ttlMs', 'unixMs'] as const;
 
+/** A type's index is its stored tag. */
+const LIST_OPERATIONS = ['cover', 'mark', 'unmark', 'drop-orphan', 'relist-orphan'] as const;
+
 /** Named by the revision. */
 export const intentRecords: RecordKind<Intent> = {
   prefix: [SIDE_RECORD, sideKinds.intent],
   what: (group) => `an intent of group ${group}`,
-  write: (writer, { revision, home, base, isPart, logMs, shared, exclusive, overdue, writes }) => {
+  write: (writer, { revision, home, base, isPart, logMs, shared, exclusive, overdue, writes, listOperations }) => {
     writeKindAndGroup(writer.uint(revision), isPart ? 'part' : undefined, home)
       .uint(base)
       .uint(logMs);
     for (const names of [shared, exclusive, overdue]) writer.list(names, (w, name) => w.bytes(mapKeyToBytes(name)));
     writer.list(writes, writeWrite);
-    const last = NOTES.findLastIndex((note) => writes.some(({ record }) => record?.[note] !== undefined));
+    const usesIndexes = listOperations.length > 0 || writes.some(({ covers, covered }) => covers ?? covered);
+    const last = NOTES.findLastIndex(
+      (note) => usesIndexes || writes.some(({ record }) => record?.[note] !== undefined),
+    );
     for (const note of NOTES.slice(0, last + 1)) for (const { record } of writes) writer.uint(record?.[note] ?? 0);
+    if (usesIndexes) writeIndexFields(writer, writes, listOperations);
   },
   read: (reader) => ({
     revision: reader.uint(),
@@ -72,7 +94,7 @@ export const intentRecords: RecordKind<Intent> = {
     shared: readNames(reader),
     exclusive: readNames(reader),
     overdue: readNames(reader),
-    writes: readWrites(reader),
+    ...readIndexFields(reader, readWrites(reader)),
   }),
 };
 
@@ -103,6 +125,27 @@ function readWrites(reader: Reader): Write[] {
     });
   }
   return writes;
+}
+
+function writeIndexFields(writer: Writer, writes: readonly Write[], operations: readonly ListOperation[]): void {
+  for (const { covered, covers = [] } of writes) writer.bool(covered === true).list(covers, writeCoverage);
+  writer.list(operations, (w, each) => writeIndexStep(w.u8(LIST_OPERATIONS.indexOf(each.type)).bytes(each.key), each));
+}
+
+function readIndexFields(stored: Reader, writes: readonly Write[]): Pick<Intent, 'writes' | 'listOperations'> {
+  if (stored.remaining === 0) return { writes, listOperations: [] };
+  // The keys are views of their input, which must pin no block of the storage.
+  return decodeAll(copyBytes(stored.raw(stored.remaining)), (reader) => ({
+    writes: writes.map((write) => ({
+      ...write,
+      covered: reader.bool() || undefined,
+      covers: reader.list(EXTENDED_TRANSACTION_STEPS_MAX, readCoverage),
+    })),
+    listOperations: reader.list(
+      EXTENDED_TRANSACTION_STEPS_MAX,
+      (r) => readIndexOperation(r, readKind(r, LIST_OPERATIONS), r.bytes(FRAME_BYTES_MAX)) as ListOperation,
+    ),
+  }));
 }
 
 function readWrite(reader: Reader): Write {

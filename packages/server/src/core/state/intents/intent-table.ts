@@ -8,7 +8,7 @@
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
 import type { Fates } from '@kvorum/common/internal';
-import { INTENT_BYTES_PER_GROUP_MAX, INTENTS_PER_GROUP_MAX } from '@kvorum/common/internal';
+import { INTENT_BYTES_PER_GROUP_MAX, INTENTS_PER_GROUP_MAX, coverageBytes, stepBytes } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import { leasedKeyBytes } from '../key-value/leased-keys.ts';
 import type { Invariants } from '../invariants.ts';
@@ -167,11 +167,13 @@ export class IntentTable implements Table {
     this.#account(intent, 1);
   }
 
-  #account({ shared, exclusive, writes, isPart }: Intent, sign: 1 | -1): void {
+  #account({ shared, exclusive, writes, listOperations, isPart }: Intent, sign: 1 | -1): void {
     const weight = isPart ? 0 : sign;
     for (const names of [shared, exclusive])
       for (const name of names) this.#bytes += weight * (LOCK_BYTES + name.length);
-    for (const { key, record } of writes) {
+    for (const operation of listOperations) this.#bytes += weight * stepBytes(operation);
+    for (const { key, record, covers = [] } of writes) {
+      for (const coverage of covers) this.#bytes += weight * coverageBytes(coverage);
       this.#bytes += weight * (key.length + (record?.value.length ?? 0));
       if (record?.lease === undefined) continue;
       const names = this.#namesByLease.get(record.lease) ?? new Set();

@@ -1,12 +1,12 @@
 /**
  * The table of the users' keys: the stored records, overlaid by the changes since the last flush. Only the keyspace
- * writes to it.
+ * writes to it. The records of indexes are kept in a second table of this class, under another prefix.
  *
  * State: an overlay of changes in memory, and the one that is being flushed. Invariants: reads see every applied
  * command; for a key in neither overlay, a cached record equals the stored one.
  */
 import type { GroupId, KeyRange, OrderedRecords, Version, Versioned } from '@kvorum/common';
-import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
+import { bytesToMapKey, keysWith, mapKeyToBytes } from '@kvorum/common';
 import { visibleParts } from '@kvorum/common/internal';
 import { keyAfter } from '../../storage/key-order.ts';
 import type { Flush } from '../../storage/record-span.ts';
@@ -30,6 +30,8 @@ const CHANGE_BYTES = 32;
 /** The number of leading tombstones from which a scan remembers their range as empty. */
 const EMPTY_RANGE_TOMBSTONES_MIN = 16;
 
+const USERS_KEYS = Uint8Array.of(MACHINE_RECORD);
+
 export type KeyAndRecord = { readonly key: Uint8Array } & KeyRecord;
 
 /** Tells which stored keys count as absent. */
@@ -51,6 +53,9 @@ export class KeyTable implements Table {
   discardedBefore: Version = 0;
   readonly #group: GroupId;
   readonly #storage: GroupStorage['storage'];
+  /** The first bytes of the storage keys, and the key after all of them. */
+  readonly #prefix: Uint8Array;
+  readonly #end: Uint8Array | undefined;
   #overlay = new Overlay();
   /** The overlay that the flush in flight is writing. Reads still need it. */
   #flushing: Overlay | undefined;
@@ -71,7 +76,9 @@ export class KeyTable implements Table {
     inOrder: (range, reverse, onPause) => this.scan(range, reverse, onPause),
   };
 
-  constructor({ group, storage }: GroupStorage, cache: RecordCache) {
+  constructor({ group, storage }: GroupStorage, cache: RecordCache, prefix: Uint8Array = USERS_KEYS) {
+    this.#prefix = prefix;
+    this.#end = keysWith(prefix).end;
     this.#cache = cache;
     this.#group = group;
     this.#storage = storage;
@@ -83,6 +90,11 @@ export class KeyTable implements Table {
 
   get(key: Uint8Array): KeyRecord | undefined {
     return this.#unlessDiscarded(key, this.#latest(key));
+  }
+
+  /** Like `get`, for a key of which the storage holds no current record. It reads nothing. */
+  getUnflushed(key: Uint8Array): KeyRecord | undefined {
+    return this.#changeOf(key)?.found;
   }
 
   isDiscarded(key: Uint8Array, version: Version): boolean {
@@ -163,7 +175,7 @@ export class KeyTable implements Table {
 
   /** Returns a frozen copy of this table over `storage`, which must hold what this table's storage holds now. */
   copyOver(storage: GroupStorage['storage']): KeyTable {
-    const copy = new KeyTable({ group: this.#group, storage }, this.#cache);
+    const copy = new KeyTable({ group: this.#group, storage }, this.#cache, this.#prefix);
     copy.#overlay = this.#overlay.copy();
     copy.#flushing = this.#flushing;
     copy.#overlayBytes = this.unflushed.bytes;
@@ -173,6 +185,13 @@ export class KeyTable implements Table {
 
   #changeOf(key: Uint8Array): ReturnType<Overlay['get']> {
     return this.#overlay.get(key) ?? this.#flushing?.get(key);
+  }
+
+  #recordKey(key: Uint8Array): Uint8Array {
+    const name = new Uint8Array(this.#prefix.length + key.length);
+    name.set(this.#prefix);
+    name.set(key, this.#prefix.length);
+    return name;
   }
 
   #cached(key: Uint8Array): Versioned | undefined {
@@ -185,7 +204,7 @@ export class KeyTable implements Table {
   }
 
   #stored(key: Uint8Array): KeyRecord | undefined {
-    const record = this.#storage.get(this.#group, recordKey(key));
+    const record = this.#storage.get(this.#group, this.#recordKey(key));
     return record && decodeKeyRecord(record);
   }
 
@@ -269,14 +288,15 @@ export class KeyTable implements Table {
   }
 
   *#storedIn({ start, end }: KeyRange, reverse: boolean, budget: SkipBudget): Iterable<Change> {
-    const range = { start: recordKey(start), end: end === undefined ? behindAllKeys : recordKey(end) };
+    const range = { start: this.#recordKey(start), end: end === undefined ? this.#end : this.#recordKey(end) };
     const snapshot = this.#storage.snapshot(this.#group, range, reverse);
     try {
       for (;;) {
         const ofPart = new SkipBudget(READ_BYTES);
         const part = snapshot.next(READ_BYTES, ofPart);
         if (part.length === 0) return;
-        for (const { key, value } of part) yield [bytesToMapKey(key.subarray(1)), value && decodeKeyRecord(value)];
+        for (const { key, value } of part)
+          yield [bytesToMapKey(key.subarray(this.#prefix.length)), value && decodeKeyRecord(value)];
         // Charge only after the part is used up. Otherwise a page could end before it, and the next page would read it
         // again.
         budget.absorb(ofPart);
@@ -320,7 +340,7 @@ export class KeyTable implements Table {
     this.#overlay = new Overlay();
     this.#overlayBytes = 0;
     return {
-      records: { [Symbol.iterator]: () => flushing.records()[Symbol.iterator]() },
+      records: { [Symbol.iterator]: () => flushing.records(this.#prefix)[Symbol.iterator]() },
       flushed: () => (this.#flushing = undefined),
     };
   }
@@ -353,13 +373,4 @@ function* merged(
     } else yield change;
   }
   for (; other.done !== true; other = others.next()) yield other.value;
-}
-
-const behindAllKeys = Uint8Array.of(MACHINE_RECORD + 1);
-
-function recordKey(key: Uint8Array): Uint8Array {
-  const name = new Uint8Array(key.length + 1);
-  name[0] = MACHINE_RECORD;
-  name.set(key, 1);
-  return name;
 }

@@ -257,12 +257,12 @@ export class Overlay {
     }
   }
 
-  /** Yields all changes as storage records, in key order. */
-  *records(): Iterable<RecordSpan> {
+  /** Yields all changes as storage records, in key order. `prefix` precedes each key. */
+  *records(prefix: Uint8Array = Uint8Array.of(MACHINE_RECORD)): Iterable<RecordSpan> {
     const span = new RecordSpan();
-    const record = new Writer().u8(MACHINE_RECORD);
+    const record = new Writer().raw(prefix);
     for (const change of this.#order()) {
-      record.truncate(1);
+      record.truncate(prefix.length);
       record.part(this.#keys.memory, this.#of(change, KEY_START), this.#of(change, KEY_END));
       const valueStart = record.length;
       const isRemoved = this.#isRemoved(change);

@@ -51,6 +51,10 @@ export class RestoreTable implements Table {
     this.#unfinished = new SingleRecord<Restore | undefined>(place, restoreRecord, undefined);
   }
 
+  get isUnfinished(): boolean {
+    return this.#unfinished.value !== undefined;
+  }
+
   /** The marker as the value of the empty key. */
   get marker(): Versioned | undefined {
     const restore = this.#unfinished.value;

@@ -17,6 +17,7 @@ import { leaseLock } from '../intents/lock-set.ts';
 import type { Invariants } from '../invariants.ts';
 import type { Lifetime } from '../key-value/key-record.ts';
 import type { Keyspace } from '../keyspace.ts';
+import type { ReadProbe } from '../read-probe.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { numberToName, SideRecords, storedRecords } from '../side-records.ts';
 import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
@@ -228,6 +229,22 @@ export class LeaseTable implements Table {
     context.isExpiryCut = true;
   }
 
+  /** Reads what the end of the lease reads: the entry lists of its keys. */
+  probeEnd(id: number, probe: ReadProbe): void {
+    for (const name of this.#keys.leased.namesOf(id)) this.#keys.probeIndexes(mapKeyToBytes(name), probe);
+  }
+
+  /** Reads what `expire` reads. */
+  probeExpiry({ leaseMs, expiredKeysMax }: ApplyContext, probe: ReadProbe): void {
+    if ((this.#deadlines.first?.atMs ?? Infinity) > leaseMs) return;
+    let keys = 0;
+    for (const { id, atMs } of this.#deadlines.inOrder()) {
+      if (atMs > leaseMs || keys >= expiredKeysMax) return;
+      this.probeEnd(id, probe);
+      keys += Math.max(1, this.#keys.leased.countOf(id));
+    }
+  }
+
   /** Whether the lease is overdue. If an intent has locked it, this defers its expiry instead and returns false. */
   mustExpire(id: number, { leaseMs }: LogTime): boolean {
     return (this.get(id)?.deadlineMs ?? Infinity) <= leaseMs && !this.#intents.deferExpiry(leaseLock(id));
@@ -244,10 +261,11 @@ export class LeaseTable implements Table {
 
   /** Returns the number of keys that the lease counts as. */
   #expireOne(lease: Lease, context: ApplyContext): number {
-    const keys = this.end(lease, context.nextRevision(), 'expired', context);
+    const revision = context.nextRevision();
+    const keys = this.end(lease, revision, 'expired', context);
     if (keys === 0) context.workBytes += KEY_WORK_BYTES;
     this.#expirations.add(1);
-    return Math.max(1, keys);
+    return Math.max(1, keys) + Math.floor(this.#keys.released.bytesAt(revision) / KEY_WORK_BYTES);
   }
 
   /** Expires a lease that ran out while an intent had locked it, unless it was renewed since. */

@@ -104,6 +104,7 @@ const checks: Record<TransactionCheck['type'], (key: Uint8Array) => TransactionC
   exists: (key) => ({ type: 'exists', key }),
   value: (key) => ({ type: 'value', key, value }),
   lock: (key) => ({ type: 'lock', key, token: 1 }),
+  'absent-or-value': (key) => ({ type: 'absent-or-value', key, value }),
 };
 
 const operations: Record<TransactionOperation['type'], (key: Uint8Array) => TransactionOperation> = {
@@ -112,6 +113,7 @@ const operations: Record<TransactionOperation['type'], (key: Uint8Array) => Tran
   add: (key) => ({ type: 'add', key, delta: 1n, expiry }),
   get: (key) => ({ type: 'get', key }),
   touch: (key) => ({ type: 'touch', key, expiry }),
+  'delete-entry': (key) => ({ type: 'delete-entry', key, holder: value }),
 };
 
 /** The key in question comes last, behind allowed ones. */
@@ -149,6 +151,23 @@ function transactionRows(kind: 'atomic' | 'distributed', key: string): Row[] {
 const share = { key: allowedKey, base: 0, checks: [], operations: [] };
 const others = { type: 'verdict', outcome: { type: 'committed', version: 0, results: [] }, intents: [] } as const;
 
+/** The marker of an index of a bucket within the prefixes, and of one whose records alone are within them. */
+const MARKERS = [
+  [b('app/users#index#umail,'), WRITERS, READERS],
+  [b('app#index#umail,'), ALL_WRITERS, ALL_READERS],
+] as const;
+
+/** Each step's own key is allowed, so only the index that it names can forbid it. */
+const indexSteps = MARKERS.flatMap(([marker, allowed]) => {
+  const named = { key: allowedKey, marker, entry: marker, record: allowedKey, entries: [], since: 0, sequence: 1 };
+  const put = { ...operations.put(allowedKey), covers: [named] };
+  const types = ['cover', 'mark', 'unmark', 'drop-orphan', 'relist-orphan'];
+  return [
+    ...['index', 'orphan'].map((type) => ({ checks: [{ type, ...named }], operations: [] })),
+    ...[put, ...types.map((type) => ({ type, ...named }))].map((step) => ({ checks: [], operations: [step] })),
+  ].map((steps) => [once({ type: 'atomic', key: allowedKey, ...steps }), allowed] as const);
+});
+
 const groupWide: Record<GroupWide, (readonly [Command, readonly string[]])[]> = {
   // Validation then refuses these six from every client.
   'decide-parts': [[{ type: 'decide-parts', key: NO_KEY, base: 0, timeMs: 0, intents: [] }, ALL_WRITERS]],
@@ -175,6 +194,9 @@ const groupWide: Record<GroupWide, (readonly [Command, readonly string[]])[]> = 
     [{ type: 'history-hold', key: b('app/'), end: undefined, id: 1, isHeld: true }, ALL_WRITERS],
   ],
   'record-backup': [[{ type: 'record-backup', key: NO_KEY, ageMs: 0, everyMs: 0 }, ALL_WRITERS]],
+  'index-register': MARKERS.map(([key, allowed]) => [{ type: 'index-register', key }, allowed]),
+  'index-unregister': MARKERS.map(([key, allowed]) => [{ type: 'index-unregister', key }, allowed]),
+  'index-clean': [[{ type: 'index-clean', key: NO_KEY }, ALL_WRITERS]],
   'history-set': [[setHistory({}), ADMINS]],
   purge: [[{ type: 'purge', key: b('app/a'), end: b('app/b') }, ADMINS]],
   'lease-break': [[{ type: 'lease-break', key: NO_KEY, lease: LEASE }, ADMINS]],
@@ -185,7 +207,7 @@ const groupWide: Record<GroupWide, (readonly [Command, readonly string[]])[]> = 
   ],
 };
 
-const groupWideWrites = Object.values(groupWide)
+const groupWideWrites = [...Object.values(groupWide), indexSteps]
   .flat()
   .map(([command, allowed], place): Row => [
     `${command.type} ${place}`,
@@ -231,6 +253,22 @@ const queries: Record<(Query | GetBlock)['type'], (readonly [string, Query | Get
     ['the usage of a prefix', { type: 'usage', key: b('app/'), end: b('app0'), offset: 0, separators: [] }, READERS],
     ['the usage past a prefix', { type: 'usage', key: b('app/'), offset: 0, separators: [] }, ALL_READERS],
   ],
+  'index-marks': MARKERS.map(([key, , allowed], place) => [
+    `marks ${place}`,
+    { type: 'index-marks', key, after: 0 },
+    allowed,
+  ]),
+  'index-entry': MARKERS.map(([marker, , allowed], place) => [
+    `index entry ${place}`,
+    { type: 'index-entry', key: allowedKey, marker, detail: 'records' },
+    allowed,
+  ]),
+  'index-entries': MARKERS.map(([marker, , allowed], place) => [
+    `index entries ${place}`,
+    { type: 'index-entries', key: marker, end: marker, marker, detail: 'records', reverse: false, keysMax: 1 },
+    allowed,
+  ]),
+  'index-list': [['all indexes', { type: 'index-list', key: allowedKey }, ALL_READERS]],
   'quota-use': [['the use of the quotas', { type: 'quota-use', key: NO_KEY, epoch: 0, isExact: true }, READERS]],
   removals: ['etcd', 'app.'].map((key) => [
     `removals "${key}"`,

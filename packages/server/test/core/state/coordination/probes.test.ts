@@ -1,5 +1,5 @@
 /** After a probe has found its records in memory, an entry must not wait for the disk. */
-import { withIdempotency } from '@kvorum/common';
+import { NO_KEY, withIdempotency } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import {
   atomic,
@@ -22,6 +22,7 @@ import { PinnedGroup } from '../../../../src/core/features/snapshots/pinned-grou
 import { keyLock } from '../../../../src/core/state/intents/lock-set.ts';
 import { Prefetcher } from '../../../../src/core/storage/prefetcher.ts';
 import { ColdStorage } from '../../cold-storage.ts';
+import { MAIL, putUser, register, userSteps } from './index-commands.ts';
 import { abort, commit, exists, intentOf, prepare } from '../../features/transactions/commands.ts';
 
 class ColdRig extends Replica<ColdStorage> {
@@ -96,6 +97,76 @@ describe('after its probe, an entry never blocks on the disk for a record', () =
     rig.reopen();
     expect(rig.waitsOf([execute([finish(intent)])])).toEqual([]);
     expect(rig.takeEvents()).toEqual([expect.stringContaining('expired timed')]);
+  });
+});
+
+describe('after its probe, an entry never blocks on the disk for the records of an index', () => {
+  const marker = b(MAIL);
+  const orphan = { key: b('users/gone'), marker, entry: b(`${MAIL}g`) };
+
+  function indexed(): ColdRig {
+    const rig = new ColdRig();
+    rig.runAll([
+      register(),
+      putUser('ann', ['a']),
+      putUser('timed', ['t'], ttl(100)),
+      putUser('leased', ['l'], leased(1)),
+    ]);
+    rig.runAll([putUser('gone', ['g']), put('users/marked', '1'), put(`${MAIL}m`, 'marked')]);
+    rig.run(commit(intentOf(rig.run(prepare([step.delete('users/gone')])))));
+    rig.reopen();
+    return rig;
+  }
+
+  it.each([
+    put('users/marked', '2'),
+    put(`${MAIL}m`, 'ann'),
+    remove('users/ann'),
+    remove(`${MAIL}a`),
+    putUser('ann', ['b']),
+    putUser('gone', ['g']),
+    atomic([step.put('users/ann', '1'), step.delete(`${MAIL}a`), step.put(`${MAIL}b`, 'ann')]),
+    atomic([{ type: 'cover', key: b('users/ann'), marker, entries: [b(`${MAIL}b`)] }]),
+    atomic([{ type: 'unmark', key: b(`${MAIL}m`), marker, record: b('users/marked'), sequence: 2 }]),
+    atomic(
+      [
+        { type: 'delete-entry', key: orphan.entry, holder: b('gone') },
+        { type: 'drop-orphan', ...orphan },
+      ],
+      [{ type: 'orphan', ...orphan }],
+    ),
+    prepare([step.put('users/marked', '2'), step.put(`${MAIL}b`, 'ann')]),
+    deleteRange('users/'),
+    revoke(1),
+    register(),
+  ])('of $type %#', (command) => {
+    expect(indexed().waitsOf([execute([command])])).toEqual([]);
+  });
+
+  it('of commands that follow its first mark and its first orphan', () => {
+    const rig = new ColdRig();
+    rig.runAll([register(), putUser('ann', ['a']), putUser('bob', ['b'])]);
+    rig.run(atomic([{ type: 'delete', key: b(`${MAIL}a`), covered: true }]));
+    rig.reopen();
+    const commands = [put('users/x', '1'), put('users/y', '1'), remove('users/ann'), putUser('bob', ['c'])];
+    expect(rig.waitsOf([execute(commands)])).toEqual([]);
+  });
+
+  it('of a finish', () => {
+    const rig = indexed();
+    const intent = intentOf(rig.run(prepare([...userSteps('ann', ['b']), ...userSteps('gone', ['g'])])));
+    rig.reopen();
+    expect(rig.waitsOf([execute([commit(intent)])])).toEqual([]);
+  });
+
+  it('of the records that expire', () => {
+    expect(indexed().waitsOf([], 10_000)).toEqual([]);
+  });
+
+  it('of an ended registration', () => {
+    const rig = indexed();
+    rig.run({ type: 'index-unregister', key: marker });
+    expect(rig.waitsOf([execute([{ type: 'index-clean', key: NO_KEY }])])).toEqual([]);
   });
 });
 

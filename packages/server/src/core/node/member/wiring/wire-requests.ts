@@ -1,4 +1,5 @@
 /** Layer 3 of a member's parts: the router, the guards that admit a request, and the coordinator of transactions. */
+import { IndexSweeper } from '../../../features/indexes/index-sweeper.ts';
 import { FirstCounts } from '../../../features/quotas/first-counts.ts';
 import { QuotaGuard } from '../../../features/quotas/quota-guard.ts';
 import { UnlinkedNotes } from '../../../features/quotas/unlinked-notes.ts';
@@ -76,6 +77,8 @@ export function wireRequests({ ports, options, loop, upcalls }: Wiring, shared: 
   const unlinkedNotes = new UnlinkedNotes(quotaHost, quotaGuard);
   const stages = { transactions, memoryGuard, diskGuard, quotaGuard };
 
+  const indexSweeper = new IndexSweeper({ ...shared, stateStorage: ports.stateStorage });
+
   const readBudgets = new PeerReadBudgets(ports.transport, limits);
   const delayNotice = new DelayNotice(options.onDelayed);
   const router = new Router({
@@ -105,6 +108,7 @@ export function wireRequests({ ports, options, loop, upcalls }: Wiring, shared: 
     quotaGuard,
     firstCounts,
     unlinkedNotes,
+    indexSweeper,
     readBudgets,
     delayNotice,
     router,

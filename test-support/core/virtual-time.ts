@@ -1,6 +1,6 @@
 /**
- * Runs asynchronous code, such as a gateway, on the schedule of a simulated world. Until `stop`, it replaces the
- * timers, the clocks and the randomness of this process.
+ * Runs asynchronous code, such as a gateway or the library, on the schedule of a simulated world. Until `stop`, it
+ * replaces the timers, the clocks and the randomness of this process.
  *
  * Invariants: all promises and ticks that an event causes run before the next event, so the seed determines the run.
  * Code that `enter` has started in a simulated process stays in it: its timers wait during a pause, and end with a
@@ -12,16 +12,17 @@ import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
 import { promiseHooks } from 'node:v8';
 import { SystemRandom } from '@kvorum/client';
-import type { Fence } from '../../../../simulations/src/world/process.ts';
-import { SHORTEST_TURN_US } from '../../../../simulations/src/world/process.ts';
-import type { World } from '../../../../simulations/src/world/world.ts';
-import { realTimers } from '../../../client/src/adapters/real-timers.ts';
+import type { Fence } from '../../simulations/src/world/process.ts';
+import { SHORTEST_TURN_US } from '../../simulations/src/world/process.ts';
+import type { RandomStream } from '../../simulations/src/world/random-stream.ts';
+import type { World } from '../../simulations/src/world/world.ts';
+import { realTimers } from '../../packages/client/src/adapters/real-timers.ts';
 
 const WAIT_MS_MAX = 300_000;
 
 const nextRealTurn = timers.setImmediate;
 
-/** What the gateway and its clients use of a `Timeout` of Node.js. */
+/** What gateways and clients use of a `Timeout` of Node.js. */
 class VirtualTimer {
   readonly #schedule: (fire: () => void) => void;
   readonly #callback: () => void;
@@ -63,7 +64,7 @@ export class VirtualTime {
   /** Whether promises or ticks may be waiting to run. Most events are those of nodes, which use neither. */
   #hasWork = false;
 
-  constructor(world: World) {
+  constructor(world: World, random: RandomStream) {
     this.#world = world;
     this.#replaceTimers();
     const clock = world.clockOf(0);
@@ -72,7 +73,6 @@ export class VirtualTime {
     this.#replace(Date, {
       now: () => Math.floor(this.#process.getStore()?.clock().wallMs() ?? wallOffsetMs + world.nowMs),
     });
-    const random = world.random.stream('gateways');
     this.#replace(SystemRandom.prototype, { nextUint32: () => random.nextUint32() });
     this.#replace(crypto, {
       randomBytes: (length: number) => Buffer.from(Array.from({ length }, () => random.int(0, 255))),

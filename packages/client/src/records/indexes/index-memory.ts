@@ -1,0 +1,44 @@
+/**
+ * Keeps one value per client and stored index. Applications open a bucket for each request, and have a namespace for
+ * each tenant, so the values belong to no bucket object, and their number is bounded. Forgetting a value must be safe.
+ */
+import type { ClientContext } from '../../calls/context.ts';
+import type { StoredIndex } from './stored-index.ts';
+
+const INDEXES_MAX = 10_000;
+
+export class IndexMemory<Value> {
+  readonly #create: (context: ClientContext) => Value;
+  readonly #byClient = new WeakMap<ClientContext, Map<string, Value>>();
+
+  constructor(create: (context: ClientContext) => Value) {
+    this.#create = create;
+  }
+
+  of(context: ClientContext, { marker }: StoredIndex): Value {
+    const values = this.#valuesOf(context);
+    let value = values.get(marker);
+    if (value !== undefined) return value;
+    if (values.size === INDEXES_MAX) values.delete(values.keys().next().value as string);
+    value = this.#create(context);
+    values.set(marker, value);
+    return value;
+  }
+
+  /** Forgets the oldest values that have a size, until the sizes of the rest add up to `sizeMax` at most. */
+  trim(context: ClientContext, sizeOf: (value: Value) => number, sizeMax: number): void {
+    const values = this.#valuesOf(context);
+    let size = [...values.values()].reduce((sum, value) => sum + sizeOf(value), 0);
+    for (const [marker, value] of values) {
+      if (size <= sizeMax) return;
+      size -= sizeOf(value);
+      if (sizeOf(value) > 0) values.delete(marker);
+    }
+  }
+
+  #valuesOf(context: ClientContext): Map<string, Value> {
+    const values = this.#byClient.get(context) ?? new Map<string, Value>();
+    if (values.size === 0) this.#byClient.set(context, values);
+    return values;
+  }
+}

@@ -1,0 +1,257 @@
+/**
+ * One call's view of an index: its entries, and the marked records, which may lack theirs.
+ *
+ * A look-up first reads entries optimistically. Every page reports its group's newest mark, so `catchUp` usually finds
+ * that the client has settled them all, and that the pages are complete. Otherwise it settles, and the caller reads the
+ * entries again. From then on, each page brings the marks that its group has set since, as of the same instant. So an
+ * entry that is destroyed meanwhile is not missed, and a stream of unaware writes cannot starve the call.
+ *
+ * State: the marks that the call has seen, and the candidates among their records. Invariant: after `catchUp`, each
+ * record that has a wanted position throughout the call has its entry on the page of that position, or is a candidate.
+ */
+import type { GroupId, PageEntry, ScanQuery } from '@kvorum/common';
+import { groupOfKey, groupsOfPrefix } from '@kvorum/common';
+import type {
+  IndexEntriesQuery,
+  IndexEntry,
+  IndexEntryDetail,
+  IndexEntryQuery,
+  IndexMark,
+  IndexState,
+} from '@kvorum/common/internal';
+import { supports } from '@kvorum/common/internal';
+import { InvalidValueError } from '../buckets/invalid-value-error.ts';
+import { textDecoder } from '../../calls/boundary/results.ts';
+import type { ClientContext } from '../../calls/context.ts';
+import type { GetManyOptions } from '../../calls/key-value.ts';
+import { checkLevel, keyBytes } from '../../calls/options/arguments.ts';
+import type { Answered } from '../../keys/reads/range-reads.ts';
+import type { GroupPage, Scanned } from '../../keys/reads/scan.ts';
+import { warnOfChangedFunction } from './index-warnings.ts';
+import type { Found } from './key-source.ts';
+import { KeySource } from './key-source.ts';
+import type { Candidate, MarkedRecord, States, Wants } from './unsettled-records.ts';
+import { candidatesAmong, lastMarkRead, readMarkedSince, recordsOf } from './unsettled-records.ts';
+import { requireBuilt, saysBuilt } from './markers.ts';
+import { migrate } from './migration.ts';
+import { Settled } from './settled.ts';
+import type { Settler } from './settler.ts';
+import { settlerOf } from './settler.ts';
+import type { Located, StoredIndex } from './stored-index.ts';
+
+/** An entry or a candidate: a reason to read a record. */
+export interface Lead {
+  readonly entryKey: string;
+  /** The record's key within the bucket. */
+  readonly key: string;
+  readonly entry?: Scanned<IndexEntry> | undefined;
+}
+
+/** What a group has said about its marks. */
+interface Report {
+  readonly state: IndexState | undefined;
+  /** The marks that the call has not seen. Undefined if the answer does not have them all. */
+  readonly marks: readonly IndexMark[] | undefined;
+}
+
+export class LookUp<Output> {
+  readonly index: StoredIndex<Output>;
+  readonly source: KeySource;
+  /** The groups that may have entries or records. */
+  readonly groups: readonly GroupId[];
+  readonly #marker: Uint8Array;
+  readonly #wants: Wants;
+  readonly #settler: Settler;
+  readonly #known: Settled;
+  /** The latest report of each group. */
+  readonly #reports = new Map<GroupId, Report>();
+  #states: States;
+  #candidates: Candidate[] = [];
+  #hasCaughtUp = false;
+
+  /** The caller must close the look-up. */
+  static async open<Output>(
+    context: ClientContext,
+    index: StoredIndex<Output>,
+    wants: Wants,
+    options: GetManyOptions,
+  ): Promise<LookUp<Output>> {
+    // The settler forgets a repaired record, so what it knows must not be newer than the state that the call reads.
+    const known = mayLagBehindClient(options) ? Settled.NOTHING : settlerOf(context, index).known;
+    return new LookUp(await KeySource.open(context, options), index, wants, known);
+  }
+
+  private constructor(source: KeySource, index: StoredIndex<Output>, wants: Wants, known: Settled) {
+    this.index = index;
+    this.source = source;
+    this.#marker = keyBytes(index.marker);
+    this.groups = groupsOfPrefix(source.layout, this.#marker);
+    this.#wants = wants;
+    this.#settler = settlerOf(source.context, index);
+    this.#known = known;
+    this.#states = known.states;
+  }
+
+  /** Reads one entry. */
+  async entry(entryKey: string): Promise<Lead | undefined> {
+    const key = keyBytes(entryKey);
+    const { layout, query } = this.source;
+    const group = groupOfKey(layout, key);
+    if (!supports(layout, 'indexes')) {
+      const { found, served } = await query(group, { type: 'get', key }, 'value');
+      return found && leadOf({ ...plainEntry({ key, ...found }), served });
+    }
+    const { entries, served } = await this.#read(group, (marksAfter) => {
+      return { type: 'index-entry', key, marker: this.#marker, detail: 'records', marksAfter };
+    });
+    return entries[0] && leadOf({ ...entries[0], served });
+  }
+
+  /** Reads the entries that a scan of their keys would return. */
+  async page(group: GroupId, scan: ScanQuery, detail: IndexEntryDetail): Promise<GroupPage<IndexEntry>> {
+    if (!supports(this.source.layout, 'indexes')) {
+      const page = await this.source.query(group, scan, 'page');
+      return { ...page, entries: page.entries.map(plainEntry) };
+    }
+    const { key, reverse, keysMax } = scan;
+    const end = scan.end as Uint8Array;
+    const { entries, next, served } = await this.#read(group, (marksAfter) => {
+      return { type: 'index-entries', key, end, marker: this.#marker, detail, reverse, keysMax, marksAfter };
+    });
+    return { entries, count: entries.length, next, served };
+  }
+
+  /** Returns the record of a lead. It needs no request if the record has come with its entry. */
+  async recordOf({ key, entry }: Lead): Promise<Found | undefined> {
+    if (entry?.record === undefined) return this.source.get(this.index.format.fullKey(key));
+    return { value: new Uint8Array(entry.record.value), version: entry.record.version, served: entry.served };
+  }
+
+  /** Returns undefined if the lead is stale. Warns if the record's writer has computed another position. */
+  async locate(lead: Lead, stored: Found | undefined): Promise<Located<Output> | InvalidValueError | undefined> {
+    const located = await this.index.locate(lead.key, stored);
+    const isElsewhere = !(located instanceof InvalidValueError) && located?.positions.has(lead.entryKey) !== true;
+    if (isElsewhere && lead.entry?.isListed === true && lead.entry.record !== undefined)
+      warnOfChangedFunction(this.source.context, this.index, lead.key);
+    return isElsewhere ? undefined : located;
+  }
+
+  /** Rejects unless the index covers all records. Returns whether the groups' reports prove it. */
+  async checkBuilt(): Promise<boolean> {
+    const reports = [...this.#reports.values()];
+    if (reports.length > 0 && reports.every(({ state }) => state?.isVerified)) return true;
+    const { source, index } = this;
+    if (saysBuilt(await source.get(index.marker))) migrate(source.context, index);
+    else await requireBuilt(source, index);
+    return false;
+  }
+
+  /**
+   * Finds the marked records, after the first reads of entries. Returns false if those reads may have missed an entry,
+   * and must be repeated.
+   */
+  async catchUp(): Promise<boolean> {
+    const isRegistered = [...this.#reports.values()].some(({ state }) => state !== undefined);
+    const unasked = isRegistered ? this.groups.filter((group) => !this.#reports.has(group)) : [];
+    await Promise.all(unasked.map((group) => this.#askForMarks(group)));
+    // An entry may have been missing just before the index was built, so only a later read proves an absence.
+    const wasBuilt = await this.checkBuilt();
+    const isSettled = [...this.#reports].every(([group, report]) => this.#isSettled(group, report));
+    if (!isSettled) await this.#settle();
+    if (!this.#known.isEmpty) this.#add(await this.#known.candidates(this.index, this.#wants));
+    this.#hasCaughtUp = true;
+    return wasBuilt && isSettled;
+  }
+
+  /** Returns the candidates that have been found since the last call. A record may be among them twice. */
+  takeCandidates(): Candidate[] {
+    return this.#candidates.splice(0);
+  }
+
+  close(): void {
+    this.source.release();
+    for (const [group, { state }] of this.#reports)
+      if (state !== undefined) this.#settler.notice(this.index, group, state);
+  }
+
+  async #read(
+    group: GroupId,
+    queryFor: (marksAfter: number) => IndexEntryQuery | IndexEntriesQuery,
+  ): Promise<Answered<'index-entries'>> {
+    for (;;) {
+      const after = this.#lastMarkSeen(group);
+      const answer = await this.source.query(group, queryFor(after), 'index-entries');
+      const { state, marks } = this.#report(group, after, answer.state, answer.marks);
+      if (!this.#hasCaughtUp || state === undefined) return answer;
+      if (marks === undefined) {
+        await this.#settle();
+        continue;
+      }
+      for await (const records of recordsOf(this.source, this.index, marks)) await this.#consider(records);
+      this.#states = new Map(this.#states).set(group, state);
+      return answer;
+    }
+  }
+
+  async #askForMarks(group: GroupId): Promise<void> {
+    const after = this.#lastMarkSeen(group);
+    const query = { type: 'index-marks', key: this.#marker, after } as const;
+    const { state, marks, next } = await this.source.query(group, query, 'index-marks');
+    this.#report(group, after, state, next === undefined ? marks : undefined);
+  }
+
+  #lastMarkSeen(group: GroupId): number {
+    return this.#states.get(group)?.newestMark ?? 0;
+  }
+
+  #report(group: GroupId, after: number, state: IndexState | undefined, marks: Report['marks']): Report {
+    // The numbers of another registration say nothing about this one.
+    const isRenewed = state !== undefined && after > lastMarkRead(this.#states.get(group), state);
+    const report = { state, marks: isRenewed ? undefined : marks };
+    this.#reports.set(group, report);
+    return report;
+  }
+
+  #isSettled(group: GroupId, { state, marks }: Report): boolean {
+    if (state === undefined || state.newestMark <= lastMarkRead(this.#states.get(group), state)) return true;
+    // A repair may have removed the new marks here after another group's entries were read.
+    const { options } = this.source;
+    const readsOneInstant = this.groups.length === 1 || options.snapshot === true;
+    return marks?.length === 0 && (readsOneInstant || mayLagBehindClient(options));
+  }
+
+  /** The shared rounds read from the leaders, so a call at any other level, or at a snapshot, reads its own marks. */
+  async #settle(): Promise<void> {
+    const { source, index } = this;
+    if (source.options.snapshot === true || checkLevel(source.options) !== undefined) {
+      this.#states = await readMarkedSince(source, index, this.#states, (records) => this.#consider(records));
+      return;
+    }
+    const { states, candidates } = await this.#settler.settle(index, this.#wants, source.options);
+    this.#states = states;
+    this.#add(candidates);
+  }
+
+  async #consider(records: readonly MarkedRecord[]): Promise<void> {
+    this.#add(await candidatesAmong(records, this.index, this.#wants));
+  }
+
+  #add(candidates: readonly Candidate[]): void {
+    for (const candidate of candidates) this.#candidates.push(candidate);
+  }
+}
+
+export function leadOf(entry: Scanned<IndexEntry>): Lead {
+  return { entryKey: textDecoder.decode(entry.key), key: textDecoder.decode(entry.holder), entry };
+}
+
+/** An entry that was read as an ordinary key, below cluster version 8. */
+function plainEntry({ key, version, value }: PageEntry): IndexEntry {
+  return { key, version, holder: value as Uint8Array, record: undefined, isListed: false };
+}
+
+/** Whether a read with these options may return a state that is older than one which the client has seen. */
+function mayLagBehindClient(options: GetManyOptions): boolean {
+  const freshness = checkLevel(options);
+  return freshness?.level === 'eventual' || freshness?.level === 'bounded' || freshness?.fallback === 'weaker';
+}

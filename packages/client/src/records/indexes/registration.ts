@@ -1,0 +1,111 @@
+/** Registers an index in every partition, so that the servers mark the writes that do not cover it. Stateless. */
+import type { GroupId } from '@kvorum/common';
+import type {
+  IndexMarksAnswer,
+  IndexRegisterCommand,
+  IndexState,
+  IndexUnregisterCommand,
+} from '@kvorum/common/internal';
+import { dataGroups } from '@kvorum/common/internal';
+import { resultIn, unexpected } from '../../calls/boundary/results.ts';
+import { keyBytes } from '../../calls/options/arguments.ts';
+import type { KeySource } from './key-source.ts';
+import type { StoredIndex } from './stored-index.ts';
+
+/** The state of an index in every partition. */
+export type Registration = ReadonlyMap<GroupId, IndexState>;
+
+export function isVerified(registration: Registration): boolean {
+  return [...registration.values()].every((state) => state.isVerified);
+}
+
+export function isRestoring(registration: Registration): boolean {
+  return [...registration.values()].some((state) => state.isRestoring);
+}
+
+/** Returns undefined unless the index is registered in every partition. */
+export function readRegistration(source: KeySource, index: StoredIndex): Promise<Registration | undefined> {
+  return collect(source, (group) => readState(source, index, group));
+}
+
+/**
+ * Registers the index, whose marker must exist. Where it is registered already, that keeps the sweep from ending the
+ * registration because of an earlier marker. Returns undefined, with a warning, if a partition has no room.
+ */
+export async function register(source: KeySource, index: StoredIndex): Promise<Registration | undefined> {
+  const command = { type: 'index-register', key: keyBytes(index.marker) } as const;
+  const registration = await collect(source, (group) => send(source, command, group));
+  if (registration !== undefined) return registration;
+  // The other partitions would collect marks that nobody needs.
+  await unregister(source, index.marker);
+  warnOfNoRoom(source.context, index);
+  return undefined;
+}
+
+/** Records that every record has its entries or a mark. Returns false if a registration has been interrupted. */
+export async function verify(source: KeySource, index: StoredIndex, registration: Registration): Promise<boolean> {
+  const key = keyBytes(index.marker);
+  const states = [...registration].map(async ([group, state]) =>
+    state.isVerified ? state : send(source, { type: 'index-register', key, verifies: state.since }, group),
+  );
+  return (await Promise.all(states)).every((state) => state?.isVerified === true);
+}
+
+export async function unregister(source: KeySource, marker: string): Promise<void> {
+  const command = { type: 'index-unregister', key: keyBytes(marker) } as const;
+  await Promise.all(dataGroups(source.layout).map((group) => send(source, command, group)));
+}
+
+/** Reads a page of a partition's marks above the sequence number `after`. */
+export async function readMarks(
+  { context, options }: KeySource,
+  { marker }: StoredIndex,
+  group: GroupId,
+  after: number,
+): Promise<IndexMarksAnswer> {
+  const query = { type: 'index-marks', key: keyBytes(marker), after } as const;
+  const { reply } = await context.submit(query, options, undefined, group);
+  if (reply.type !== 'index-marks') throw unexpected(reply);
+  return reply;
+}
+
+export async function readState(
+  source: KeySource,
+  index: StoredIndex,
+  group: GroupId,
+): Promise<IndexState | undefined> {
+  return (await readMarks(source, index, group, Number.MAX_SAFE_INTEGER)).state;
+}
+
+async function collect(
+  { layout }: KeySource,
+  stateIn: (group: GroupId) => Promise<IndexState | undefined>,
+): Promise<Registration | undefined> {
+  const states = await Promise.all(dataGroups(layout).map(async (group) => [group, await stateIn(group)] as const));
+  return states.every((each): each is [GroupId, IndexState] => each[1] !== undefined) ? new Map(states) : undefined;
+}
+
+async function send(
+  { context, options }: KeySource,
+  command: IndexRegisterCommand | IndexUnregisterCommand,
+  group: GroupId,
+): Promise<IndexState | undefined> {
+  const result = resultIn((await context.submit(command, options, undefined, group)).reply);
+  if (result.type !== 'index-registered') throw unexpected(result);
+  return result.state;
+}
+
+/** The clients that have warned. One that has reached the limit may have thousands of further indexes. */
+const warned = new WeakSet<object>();
+
+function warnOfNoRoom(context: object, { title }: StoredIndex): void {
+  if (warned.has(context)) return;
+  warned.add(context);
+  const cause = `the cluster has no room to register ${title} or further ones`;
+  const effect = 'their look-ups miss the records of writers that do not declare them, until reindex()';
+  const remedy = 'drop the indexes that are no longer used, with reindex({ drop })';
+  process.emitWarning(`${cause}, so ${effect}; ${remedy}`, {
+    type: 'KvorumWarning',
+    code: 'KVORUM_INDEX_UNREGISTERED',
+  });
+}

@@ -1,0 +1,196 @@
+/**
+ * Scans an index: merges its entries with the marked records, reads the records, and yields those that still have their
+ * positions.
+ *
+ * State: the keys that a scan has yielded. Invariant: it yields no record twice, also across the calls that cursors
+ * connect, unless the record's values change between those calls.
+ */
+import type { IndexEntry } from '@kvorum/common/internal';
+import type { BucketResult } from '../buckets/buckets.ts';
+import { InvalidValueError } from '../buckets/invalid-value-error.ts';
+import type { ClientContext } from '../../calls/context.ts';
+import type { GetManyOptions } from '../../calls/key-value.ts';
+import { keyRange } from '../../calls/options/arguments.ts';
+import type { AskForPage } from '../../keys/reads/scan.ts';
+import { scanGroups } from '../../keys/reads/scan.ts';
+import { HEAD_LENGTH, HIGHEST, parseValue } from './index-encoding.ts';
+import type { Span } from './index-range.ts';
+import { includes, intersection, rankOf, spanAfter } from './index-range.ts';
+import { warnOfDuplicate } from './index-warnings.ts';
+import type { Lead } from './look-up.ts';
+import { leadOf, LookUp } from './look-up.ts';
+import type { StoredIndex } from './stored-index.ts';
+
+/** The most records that a scan reads at once. */
+const READS_AT_ONCE = 64;
+
+export interface IndexScan {
+  readonly span: Span;
+  /** The scan resumes after this cursor. */
+  readonly cursor?: unknown;
+  readonly reverse?: boolean;
+  /** How many matches the consumer is likely to take. */
+  readonly likelyMatches?: number;
+  /** Whether a match needs no `record`. The scan then trusts the entry lists. */
+  readonly isCount?: boolean;
+}
+
+export interface Match<Output> {
+  readonly key: string;
+  /** The position, which the record's key follows only if duplicates share the position. */
+  readonly cursor: string;
+  /** An invalid record stands at the position of its entry. Undefined only in a count. */
+  readonly record: BucketResult<Output> | InvalidValueError | undefined;
+}
+
+interface Ranked<Output> extends Omit<Match<Output>, 'cursor'> {
+  readonly position: string;
+  readonly rank: string;
+}
+
+export async function* scanIndex<Output>(
+  context: ClientContext,
+  index: StoredIndex<Output>,
+  scan: IndexScan,
+  options: GetManyOptions,
+): AsyncGenerator<Match<Output>, void, undefined> {
+  const span = intersection(scan.span, spanAfter(scan.cursor, scan.reverse === true));
+  const positions = positionsIn(index, span);
+  const lookUp = await LookUp.open(context, index, (_, position) => includes(positions, position), options);
+  try {
+    if (span.from >= span.to) return void (await lookUp.checkBuilt());
+    const yielded = new Set<string>();
+    for await (const leads of batchesOf(index, leadsIn(lookUp, positions, scan), scan.likelyMatches))
+      for (const match of await matchesOf(lookUp, leads, scan, span)) {
+        if (yielded.has(match.key)) continue;
+        yielded.add(match.key);
+        lookUp.source.keepAlive();
+        yield match;
+      }
+  } finally {
+    lookUp.close();
+  }
+}
+
+/** A span of a unique index may begin among the duplicates of one position. */
+function positionsIn({ isUnique }: StoredIndex, { from, to }: Span): Span {
+  return { from: isUnique ? from.slice(0, parseValue(from).end) : from, to };
+}
+
+/** Yields the entries and the candidates that may be in the span, in the order of their heads. */
+async function* leadsIn(
+  lookUp: LookUp<unknown>,
+  { from, to }: Span,
+  { reverse = false, likelyMatches = Infinity, isCount = false }: IndexScan,
+): AsyncGenerator<Lead, void, undefined> {
+  const { index, groups } = lookUp;
+  const range = keyRange({
+    from: index.marker + from.slice(0, HEAD_LENGTH),
+    to: index.marker + (to.length > HEAD_LENGTH ? to.slice(0, HEAD_LENGTH) + HIGHEST : to),
+  });
+  const ask: AskForPage<IndexEntry> = (group, query) => lookUp.page(group, query, isCount ? 'listed' : 'records');
+  // The scan may meet the entry of its cursor, and a batch ends only when the lead after it is known.
+  const start = () =>
+    scanGroups(groups, ask, { range, reverse, limit: Infinity, likelyKeys: likelyMatches + 2 }, 'values');
+  let entries = start();
+  let next = await entries.next();
+  if (!(await lookUp.catchUp())) {
+    entries = start();
+    next = await entries.next();
+  }
+  const order = (a: Lead, b: Lead): number => compare(headOf(index, a), headOf(index, b), reverse);
+  /** The next one is the last. */
+  let candidates: Lead[] = [];
+  let previous: Lead | undefined;
+  for (; ; next = await entries.next()) {
+    // A record that has only now come to a position behind the scan did not have it throughout.
+    const found = lookUp.takeCandidates().filter((lead) => previous === undefined || order(previous, lead) <= 0);
+    if (found.length > 0) candidates = [...candidates, ...found].sort((a, b) => order(b, a));
+    const lead = next.done === true ? undefined : leadOf(next.value);
+    while (candidates.length > 0 && (lead === undefined || order(candidates.at(-1) as Lead, lead) <= 0))
+      yield candidates.pop() as Lead;
+    if (lead === undefined) return;
+    previous = lead;
+    yield lead;
+  }
+}
+
+/** Leads with the same head are in no order, so they share a batch. */
+async function* batchesOf(
+  index: StoredIndex,
+  leads: AsyncIterable<Lead>,
+  firstSize = Infinity,
+): AsyncGenerator<Lead[], void, undefined> {
+  let batch: Lead[] = [];
+  let size = Math.min(firstSize, READS_AT_ONCE);
+  for await (const lead of leads) {
+    if (batch.length >= size && headOf(index, lead) !== headOf(index, batch.at(-1) as Lead)) {
+      yield batch;
+      batch = [];
+      size = READS_AT_ONCE;
+    }
+    batch.push(lead);
+  }
+  yield batch;
+}
+
+/** Returns the matches of a batch within `span`, in order. */
+async function matchesOf<Output>(
+  lookUp: LookUp<Output>,
+  leads: readonly Lead[],
+  scan: IndexScan,
+  span: Span,
+): Promise<Match<Output>[]> {
+  const byRank = new Map<string, Ranked<Output>>();
+  for (let start = 0; start < leads.length; start += READS_AT_ONCE) {
+    const confirming = leads.slice(start, start + READS_AT_ONCE).map((lead) => confirm(lookUp, lead, scan, span));
+    for (const ranked of await Promise.all(confirming)) if (ranked !== undefined) byRank.set(ranked.rank, ranked);
+  }
+  const sorted = [...byRank.values()].sort((a, b) => compare(a.rank, b.rank, scan.reverse === true));
+  return sorted.flatMap(({ key, position, rank, record }, at) => {
+    const rival = [sorted[at - 1], sorted[at + 1]].find((other) => other?.position === position);
+    if (rival !== undefined) warnOfDuplicate(lookUp.source.context, lookUp.index, key, rival.key);
+    // The entry of an invalid record does not tell the rest of a long position.
+    const isInSpan = includes(span, rank) || (record instanceof InvalidValueError && position.length > HEAD_LENGTH);
+    return isInSpan ? [{ key, cursor: rival === undefined ? position : rank, record }] : [];
+  });
+}
+
+/** Returns undefined if the lead is stale, or if a call before the cursor has returned its record. */
+async function confirm<Output>(
+  lookUp: LookUp<Output>,
+  lead: Lead,
+  scan: IndexScan,
+  span: Span,
+): Promise<Ranked<Output> | undefined> {
+  const { index } = lookUp;
+  const { key, entryKey } = lead;
+  const at = (position: string, record: Ranked<Output>['record']) => ({
+    key,
+    position,
+    rank: rankOf(index, position, key),
+    record,
+  });
+  const ofEntry = entryKey.slice(index.marker.length);
+  if (scan.isCount === true && lead.entry?.isListed === true && ofEntry.length <= HEAD_LENGTH)
+    return at(ofEntry, undefined);
+  const stored = await lookUp.recordOf(lead);
+  const located = await lookUp.locate(lead, stored);
+  if (located instanceof InvalidValueError) return at(ofEntry, located);
+  if (located === undefined || stored === undefined) return undefined;
+  const isBeforeCursor = (position: string): boolean => {
+    const rank = rankOf(index, position, key);
+    return includes(scan.span, rank) && !includes(span, rank);
+  };
+  if (index.isMultiValued && [...located.positions.values()].some(isBeforeCursor)) return undefined;
+  return at(located.positions.get(entryKey) as string, { ...located.record, served: stored.served });
+}
+
+/** The part of an entry's key that is in the order of the positions. */
+function headOf({ marker }: StoredIndex, { entryKey }: Lead): string {
+  return entryKey.slice(0, marker.length + HEAD_LENGTH);
+}
+
+function compare(a: string, b: string, reverse: boolean): number {
+  return a === b ? 0 : a < b === reverse ? 1 : -1;
+}

@@ -1,0 +1,64 @@
+/** Deletes the entries that belong to no record, by invariant 4 of bucket-indexes.ts. Stateless. */
+import { supports } from '@kvorum/common/internal';
+import { keyBytes } from '../../calls/options/arguments.ts';
+import { batchesOf } from './batches.ts';
+import type { Plan } from './commit-plans.ts';
+import { commitPlans, readStored, unchanged } from './commit-plans.ts';
+import { holderIn } from './index-keys.ts';
+import { LOWEST } from './index-encoding.ts';
+import type { KeySource, ScannedKey } from './key-source.ts';
+import { markedRecords } from './marked-records.ts';
+import { isVerified, readRegistration } from './registration.ts';
+import { repair } from './repair.ts';
+import type { StoredIndex } from './stored-index.ts';
+
+/** Whether the entry with this key, for this record, may be missing or stale. */
+export type IsSuspect = (entryKey: string, holder: string) => boolean;
+
+/** Returns the number of deleted entries. Only for a suspect does it read the record. */
+export async function deleteStaleEntries(
+  source: KeySource,
+  index: StoredIndex,
+  isSuspect: IsSuspect = () => true,
+): Promise<number> {
+  const planOf = async (scanned: ScannedKey, isFirstAttempt: boolean): Promise<Plan<boolean>> => {
+    const entry = isFirstAttempt ? scanned : await readStored(source, scanned.key);
+    if (entry === undefined) return STAYS;
+    const recordKey = index.format.prefix + holderIn(entry);
+    const record = await readStored(source, recordKey);
+    if (await index.belongsTo(scanned.key, holderIn(entry), record)) return STAYS;
+    // A record that exists may list the entry. An uncovered delete marks it, so that its list gets repaired.
+    const covered = (record === undefined && supports(source.layout, 'indexes')) || undefined;
+    return {
+      checks: [unchanged(scanned.key, entry), unchanged(recordKey, record)],
+      operations: [{ type: 'delete', key: keyBytes(scanned.key), covered }],
+      outcome: true,
+    };
+  };
+  let deleted = 0;
+  for await (const entries of batchesOf(scanEntries(source, index.marker))) {
+    const suspects = entries.filter((entry) => isSuspect(entry.key, holderIn(entry)));
+    deleted += (await commitPlans(source, suspects, planOf)).filter(Boolean).length;
+  }
+  return deleted;
+}
+
+/**
+ * Follows a range delete of records. In a verified index, the servers delete the listed entries. Any other entry has a
+ * mark, and the repair of its absent record deletes it.
+ */
+export async function deleteUnlistedEntries(source: KeySource, index: StoredIndex): Promise<void> {
+  const registration = supports(source.layout, 'indexes') ? await readRegistration(source, index) : undefined;
+  if (registration === undefined || !isVerified(registration)) {
+    await deleteStaleEntries(source, index);
+    return;
+  }
+  const marked = markedRecords(source, index, registration.keys());
+  for await (const batch of batchesOf(marked)) await repair(source, batch);
+}
+
+export function scanEntries(source: KeySource, marker: string): AsyncIterable<ScannedKey> {
+  return source.scan({ prefix: marker, from: marker + LOWEST });
+}
+
+const STAYS: Plan<boolean> = { checks: [], operations: [], outcome: false };

@@ -1,0 +1,120 @@
+/**
+ * Decides which entries of one index the records of a transaction get. Only the final state of each record counts, so
+ * two records can swap their unique values.
+ *
+ * State: the record that claims each entry. Invariant: a record takes a unique value only after the transaction has
+ * read every other record that may have it.
+ */
+import type { CheckedRead, Move, RecordChange } from './entry-moves.ts';
+import { holderIn } from '../indexes/index-keys.ts';
+import type { PossibleHolders } from '../indexes/possible-holders.ts';
+import { prepareToAdd } from '../indexes/possible-holders.ts';
+import type { KeySource } from '../indexes/key-source.ts';
+import { UniqueViolationError } from '../indexes/unique-violation-error.ts';
+
+export interface RecordMove extends Move {
+  readonly change: RecordChange;
+}
+
+/** What a transaction does to the entries of one record in one index. */
+export interface Assignment extends RecordMove {
+  /**
+   * The entries to put: all that the record needs, unless it is a duplicate. `isOwn` says that the entry was the
+   * record's before, and so has an expiry that suits it.
+   */
+  readonly held: readonly { readonly entryKey: string; readonly isOwn: boolean }[];
+  /** The entries to delete. */
+  readonly left: readonly string[];
+}
+
+export class EntryClaims {
+  readonly #read: CheckedRead;
+  readonly #source: KeySource;
+  /** The moves by the record's key. */
+  readonly #moves: ReadonlyMap<string, RecordMove>;
+  readonly #claimants = new Map<string, string>();
+
+  /** The moves belong to indexes with one marker. */
+  constructor(read: CheckedRead, source: KeySource, moves: readonly RecordMove[]) {
+    this.#read = read;
+    this.#source = source;
+    this.#moves = new Map(moves.map((move) => [move.change.key, move]));
+  }
+
+  /** Rejects with a `UniqueViolationError` if a record takes a value that another one has. */
+  async assign(): Promise<Assignment[]> {
+    const moves = [...this.#moves.values()];
+    // A record that keeps its value comes before one that wants it.
+    for (const { change, from, to } of moves)
+      for (const entryKey of to) if (from.has(entryKey)) this.#claimants.set(entryKey, change.key);
+    const newEntries = new Set(moves.flatMap((move) => this.#claimNew(move)));
+    const { change, index } = moves[0] as RecordMove;
+    // The first record marks the index as built, even if the index leaves it out.
+    const adds = newEntries.size > 0 || moves.some((move) => move.change.exists && !move.change.existed);
+    const uniqueEntries = index.isUnique ? moves.flatMap(({ from, to }) => [...from, ...to]) : [];
+    // The transaction keeps what it has read, so the entries need no round trip of their own.
+    const [possibleHolders] = await Promise.all([
+      adds ? prepareToAdd(this.#source, change.indexes, index, newEntries) : () => [],
+      Promise.all(uniqueEntries.map(this.#read)),
+    ]);
+    return Promise.all(moves.map((move) => this.#assign(move, possibleHolders)));
+  }
+
+  #claimNew(move: RecordMove): string[] {
+    const entryKeys = [...move.to].filter((entryKey) => !move.from.has(entryKey));
+    for (const entryKey of entryKeys) {
+      const claimant = this.#claimants.get(entryKey);
+      if (claimant !== undefined) throw violation(move, claimant);
+      this.#claimants.set(entryKey, move.change.key);
+    }
+    return entryKeys;
+  }
+
+  async #assign(move: RecordMove, possibleHolders: PossibleHolders): Promise<Assignment> {
+    const [entered, left] = await Promise.all([
+      Promise.all(Array.from(move.to, (entryKey) => this.#enter(move, entryKey, possibleHolders))),
+      Promise.all(Array.from(move.from, (entryKey) => this.#leave(move, entryKey))),
+    ]);
+    return { ...move, held: entered.flat(), left: left.flat() };
+  }
+
+  /** Returns the entry if it is to be deleted. */
+  async #leave({ change, index }: RecordMove, entryKey: string): Promise<string[]> {
+    if (this.#claimants.has(entryKey)) return [];
+    const entry = index.isUnique ? await this.#read(entryKey) : undefined;
+    return entry === undefined || holderIn(entry) === change.key ? [entryKey] : [];
+  }
+
+  /** Returns the entry if the record gets it. */
+  async #enter(move: RecordMove, entryKey: string, possibleHolders: PossibleHolders): Promise<Assignment['held']> {
+    const isKept = move.from.has(entryKey);
+    if (!move.index.isUnique) return [{ entryKey, isOwn: isKept }];
+    const entry = await this.#read(entryKey);
+    const named = entry === undefined ? [] : [holderIn(entry)];
+    if (isKept && named[0] === move.change.key) return [{ entryKey, isOwn: true }];
+    const others = isKept ? [this.#claimants.get(entryKey) as string] : await possibleHolders(entryKey);
+    const rival = await this.#rivalAmong([...named, ...others], move, entryKey);
+    if (rival === undefined) return [{ entryKey, isOwn: false }];
+    // A duplicate that was written past the index can still be updated, and leaves the entry to its holder.
+    if (isKept) return [];
+    throw violation(move, rival);
+  }
+
+  /** Returns another record that has the entry's value after this transaction. */
+  async #rivalAmong(keys: readonly string[], move: RecordMove, entryKey: string): Promise<string | undefined> {
+    const { change, index } = move;
+    for (const key of keys) {
+      if (key === change.key) continue;
+      const holds =
+        this.#moves.get(key)?.to.has(entryKey) ??
+        (await index.belongsTo(entryKey, key, await this.#read(index.format.fullKey(key))));
+      if (holds) return key;
+    }
+    return undefined;
+  }
+}
+
+function violation({ change, index }: RecordMove, holder: string): UniqueViolationError {
+  const remedy = 'nothing was written; use another value, or change or delete the other record';
+  return new UniqueViolationError(index.format.name, [{ index: index.name, key: change.key, holder }], remedy);
+}

@@ -1,0 +1,78 @@
+/** Finds the entries that a record has before and after the writes of a transaction. Stateless. */
+import type { Expiry, TransactionOperation, Versioned } from '@kvorum/common';
+import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
+import { InvalidValueError } from '../buckets/invalid-value-error.ts';
+import type { IndexedRecord } from './indexed-records.ts';
+import { valueAfter } from './steps.ts';
+import type { BucketIndexes } from '../indexes/bucket-indexes.ts';
+import type { StoredIndex } from '../indexes/stored-index.ts';
+
+/** Reads a stored key as it was before the transaction's own writes. The commit checks that it has not changed. */
+export type CheckedRead = (key: string) => Promise<Versioned | undefined>;
+
+/** A record that a transaction puts, deletes or touches through a bucket with indexes. */
+export interface WrittenRecord extends IndexedRecord {
+  /** All operations of the transaction on the record, in their order. */
+  readonly writes: readonly TransactionOperation[];
+}
+
+/** What these operations together do to the record. */
+export interface RecordChange extends WrittenRecord {
+  readonly existed: boolean;
+  readonly exists: boolean;
+  /** `keep` only if the record keeps the expiry that it had. */
+  readonly expiry: Expiry;
+  /** Whether only the expiry changes. */
+  readonly isTouch: boolean;
+  readonly moves: readonly Move[];
+}
+
+/** The keys of a record's entries in one index, before and after a change. */
+export interface Move {
+  readonly index: StoredIndex;
+  readonly from: ReadonlySet<string>;
+  readonly to: ReadonlySet<string>;
+}
+
+export async function readChange(read: CheckedRead, record: WrittenRecord): Promise<RecordChange> {
+  const { indexes, key, writes } = record;
+  const isTouch = writes.every(({ type }) => type === 'touch');
+  const before = await read(indexes.format.fullKey(key));
+  const after = writes.reduce(valueAfter, before?.value);
+  const targets = after && (await entriesOfValue(indexes, key, after, isTouch ? before : undefined));
+  const moves = indexes.all.map(async (index): Promise<Move> => {
+    const located = await index.locate(key, before);
+    // The entries of an invalid record are unknown. Only its entry list can release them.
+    const from = located instanceof InvalidValueError ? undefined : located?.positions;
+    return { index, from: new Set(from?.keys()), to: new Set(targets?.get(index)) };
+  });
+  const [existed, exists] = [before !== undefined, after !== undefined];
+  return { ...record, existed, exists, expiry: expiryAfter(existed, writes), isTouch, moves: await Promise.all(moves) };
+}
+
+/** Returns the entry keys of a value in each index. `stored` is undefined for a value that is about to be written. */
+export async function entriesOfValue(
+  { format, all }: BucketIndexes,
+  key: string,
+  bytes: Uint8Array,
+  stored?: Versioned,
+): Promise<Map<StoredIndex, string[]>> {
+  const { value } = await format.decode(key, bytes, stored);
+  return new Map(all.map((index) => [index, [...index.positionsOf(key, value, stored).keys()]]));
+}
+
+function expiryAfter(existed: boolean, writes: readonly TransactionOperation[]): Expiry {
+  let exists = existed;
+  let expiry = existed ? KEEP_EXPIRY : NO_EXPIRY;
+  for (const write of writes) {
+    if (write.type === 'delete') {
+      exists = false;
+      expiry = NO_EXPIRY;
+    } else if ('expiry' in write) {
+      const keeps = write.expiry.type === 'keep' || (write.expiry.type === 'initial-ttl' && exists);
+      if (!keeps) expiry = write.expiry;
+      exists ||= write.type === 'put' || write.type === 'add';
+    }
+  }
+  return expiry;
+}

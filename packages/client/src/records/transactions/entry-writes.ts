@@ -1,0 +1,118 @@
+/**
+ * Adds to a transaction the operations that keep indexes in step with its records, by the invariants of
+ * indexes/bucket-indexes.ts. Stateless.
+ *
+ * Invariant: from cluster version 8, each write covers the indexes that its bucket declares, so only a duplicate is
+ * marked. The transaction deletes the old entries itself, because those of an unverified index may be in no list.
+ */
+import type { Expiry, TransactionOperation } from '@kvorum/common';
+import { KEEP_EXPIRY } from '@kvorum/common';
+import type { Coverage } from '@kvorum/common/internal';
+import { keyBytes } from '../../calls/options/arguments.ts';
+import { putStep } from './steps.ts';
+import type { Assignment, RecordMove } from './entry-claims.ts';
+import { EntryClaims } from './entry-claims.ts';
+import { STAMP_TTL_MS } from '../indexes/entry-lifetime.ts';
+import type { CheckedRead, RecordChange, WrittenRecord } from './entry-moves.ts';
+import { readChange } from './entry-moves.ts';
+import { canCover, coverageOf, entryDelete, entryExpiry, entryPut, ttlMsOf } from '../indexes/entry-steps.ts';
+import type { KeySource } from '../indexes/key-source.ts';
+import { readLifetime } from '../indexes/key-source.ts';
+
+/**
+ * Returns all operations of the transaction, with the given ones at their positions. `source` serves the reads that
+ * need no check.
+ */
+export async function withEntries(
+  read: CheckedRead,
+  source: KeySource,
+  records: readonly WrittenRecord[],
+  operations: readonly TransactionOperation[],
+): Promise<TransactionOperation[]> {
+  const changes = await Promise.all(records.map((record) => readChange(read, record)));
+  const claims = movesByIndex(changes).map((moves) => new EntryClaims(read, source, moves).assign());
+  const assignments = (await Promise.all(claims)).flat();
+  const entryWrites = await Promise.all(assignments.map((assignment) => entryWritesOf(read, source, assignment)));
+  const covering = assignments.filter(({ change }) => canCover(source.layout, change.key));
+  return [
+    ...withCovers(operations, covering),
+    // The first put decides a transaction's home. The stamp comes first, so that the home is the record's group.
+    ...changes.flatMap((change) => stampWritesOf(source, change)),
+    ...entryWrites.flat(),
+    ...covering.flatMap(coverOfTouch),
+  ];
+}
+
+/** Several bucket objects may declare one index. */
+function movesByIndex(changes: readonly RecordChange[]): RecordMove[][] {
+  const byMarker = new Map<string, RecordMove[]>();
+  for (const change of changes)
+    for (const move of change.moves) {
+      const moves = byMarker.get(move.index.marker) ?? [];
+      moves.push({ ...move, change });
+      byMarker.set(move.index.marker, moves);
+    }
+  return [...byMarker.values()];
+}
+
+/** Each put of a record carries the record's final entries. */
+function withCovers(
+  operations: readonly TransactionOperation[],
+  assignments: readonly Assignment[],
+): TransactionOperation[] {
+  const covers = new Map<TransactionOperation, Coverage[]>();
+  for (const assignment of assignments)
+    for (const write of assignment.change.writes) covers.set(write, [...(covers.get(write) ?? []), listOf(assignment)]);
+  return operations.map((each) =>
+    each.type === 'put' && covers.has(each) ? { ...each, covers: covers.get(each) } : each,
+  );
+}
+
+/** A touch has no put that could list the record's entries. */
+function coverOfTouch(assignment: Assignment): TransactionOperation[] {
+  const { indexes, key, isTouch, exists } = assignment.change;
+  return isTouch && exists
+    ? [{ type: 'cover', key: keyBytes(indexes.format.fullKey(key)), ...listOf(assignment) }]
+    : [];
+}
+
+/** A duplicate lacks an entry, so it stays marked. */
+function listOf({ index, held, to }: Assignment): Coverage {
+  const entryKeys = held.map(({ entryKey }) => entryKey);
+  return { ...coverageOf(index, entryKeys), isPartial: held.length < to.size || undefined };
+}
+
+function stampWritesOf({ layout }: KeySource, change: RecordChange): TransactionOperation[] {
+  const { indexes, key, existed, exists, isTouch } = change;
+  if (!existed || (exists && !isTouch)) return [];
+  const stamp = indexes.keys.stamp(layout, indexes.format.fullKey(key));
+  return [exists ? putStep(stamp, '', { ttlMs: STAMP_TTL_MS }) : { type: 'delete', key: keyBytes(stamp) }];
+}
+
+async function entryWritesOf(
+  read: CheckedRead,
+  source: KeySource,
+  { change, held, left }: Assignment,
+): Promise<TransactionOperation[]> {
+  const isCovered = canCover(source.layout, change.key);
+  const keeps = change.expiry.type === 'keep';
+  const needsTtl = keeps && held.some(({ isOwn }) => !isOwn);
+  const expiry = entryExpiry(needsTtl ? await readRecordTtlMs(read, source, change) : ttlMsOf(change.expiry));
+  const expiryOf = (isOwn: boolean): Expiry => (keeps && isOwn ? KEEP_EXPIRY : expiry);
+  return [
+    ...left.map((entryKey) => entryDelete(keyBytes(entryKey), isCovered)),
+    ...held.map(({ entryKey, isOwn }) => entryPut(keyBytes(entryKey), change.key, expiryOf(isOwn), isCovered)),
+  ];
+}
+
+/** Reads the TTL that a record has left, so that the commit fails if `touch` or `persist` changes it. */
+async function readRecordTtlMs(
+  read: CheckedRead,
+  { context, options, layout }: KeySource,
+  { indexes, key }: RecordChange,
+): Promise<number | undefined> {
+  const fullKey = indexes.format.fullKey(key);
+  await read(indexes.keys.stamp(layout, fullKey));
+  const lifetime = await readLifetime(context, fullKey, options);
+  return lifetime?.lease === undefined ? lifetime?.expiresInMs : undefined;
+}

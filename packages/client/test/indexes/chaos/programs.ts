@@ -1,0 +1,69 @@
+/** The programs that use a bucket: clients of the library, each in a simulated process. */
+import type { Dialer, Reply } from '@kvorum/common';
+import { decodeReplies, encodeReplies, isSameAddress } from '@kvorum/common';
+import type { VirtualTime } from '@kvorum/test-support/core/virtual-time';
+import type { World } from '../../../../../simulations/src/world/world.ts';
+import type { Client, IndexedBucket } from '../../../src/index.ts';
+import { createClientOver } from '../../../src/index.ts';
+import type { User } from './users.ts';
+import { indexes, schema } from './users.ts';
+
+const { email, team, tags } = indexes;
+
+/** The indexes that each kind of program declares. */
+const DECLARED = {
+  covering: indexes,
+  'knows-email': { email },
+  'knows-tags': { tags },
+  'release-0.7': { email, team },
+  plain: undefined,
+};
+export type Kind = keyof typeof DECLARED;
+
+/** No fault lasts this long, so every call has a known outcome. */
+const TIMEOUT_MS = 60_000;
+
+export class Program {
+  readonly kind: Kind;
+  readonly process: number;
+  readonly client: Client;
+  readonly users: IndexedBucket<User>;
+  /** Runs the work in the program's process, so that its timers wait during a pause. */
+  readonly run: <Result>(work: () => Promise<Result>) => Promise<Result>;
+
+  constructor(world: World, time: VirtualTime, kind: Kind, bucket: string) {
+    const { process } = world.client();
+    const enter = (callback: () => void): void => time.enter(world.fenceOf(process), callback);
+    const dialer: Dialer = {
+      dial: (address, handlers) => {
+        const target = world.processes.find((each) => isSameAddress(world.address(each), address)) ?? -1;
+        return world.network.dial(process, target, {
+          onOpen: () => enter(() => handlers.onOpen()),
+          onFrame: (frame) => enter(() => handlers.onFrame(kind === 'release-0.7' ? atVersion7(frame) : frame)),
+          onProgress: (isDelayed) => enter(() => handlers.onProgress?.(isDelayed)),
+          onClose: (reason) => enter(() => handlers.onClose(reason)),
+        });
+      },
+    };
+    const servers = world.processes.map((each) => world.address(each));
+    this.kind = kind;
+    this.process = process;
+    this.client = createClientOver(dialer, servers, { timeoutMs: TIMEOUT_MS });
+    this.users = this.client.bucket(bucket, { schema, onInvalid: 'skip', indexes: DECLARED[kind] });
+    this.run = (work) => new Promise((resolve) => enter(() => resolve(work())));
+  }
+
+  /** Whether guarantee 2 holds for its writes. */
+  get knowsUniqueIndex(): boolean {
+    return this.kind === 'covering' || this.kind === 'knows-email';
+  }
+}
+
+/** A client that finds cluster version 7 in the layout behaves as release 0.7 does. */
+function atVersion7(frame: Uint8Array): Uint8Array {
+  const lower = ({ body, ...reply }: Reply): Reply => ({
+    ...reply,
+    body: body.type === 'layout' && body.layout ? { ...body, layout: { ...body.layout, clusterVersion: 7 } } : body,
+  });
+  return encodeReplies(decodeReplies(frame).map(lower));
+}

@@ -1,0 +1,237 @@
+/**
+ * One load on a bucket of its own: its indexes get built, writers and readers run through a fault, and the cluster
+ * comes to rest.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { VirtualTime } from '@kvorum/test-support/core/virtual-time';
+import { hasOpenTransactions } from '../../../../../simulations/src/run/judge-coordination.ts';
+import type { Run } from '../../../../../simulations/src/run/run.ts';
+import type { Strike } from '../../../../../simulations/src/scenarios/chaos.ts';
+import { inflict } from '../../../../../simulations/src/scenarios/chaos.ts';
+import type { RandomStream } from '../../../../../simulations/src/world/random-stream.ts';
+import type { KvorumError } from '../../../src/index.ts';
+import { collect } from '../../shared-cluster.ts';
+import type { Call } from './guarantees.ts';
+import { Guarantees } from './guarantees.ts';
+import type { Load } from './loads.ts';
+import type { LookUp } from './look-ups.ts';
+import { answerOf, drawLookUp, everyLookUp } from './look-ups.ts';
+import type { Kind } from './programs.ts';
+import { Program } from './programs.ts';
+import type { Shadow } from './shadow.ts';
+import { StoredBucket } from './stored-bucket.ts';
+import type { User } from './users.ts';
+import { KEYS, VALUES } from './users.ts';
+import type { Write } from './writes.ts';
+import { put, reindex } from './writes.ts';
+
+const STRIKES: readonly Strike[] = [
+  'crash',
+  'crash',
+  'crash-all',
+  'pause',
+  'isolate',
+  'cut',
+  'one-way-cut',
+  'slow-link',
+  'noise',
+  'noise',
+  'slow-disk',
+  'client-pause',
+  'client-cut',
+];
+const EXPIRIES = [{}, {}, {}, { ttlMs: 100 }, { ttlMs: 300 }, { keepTtl: true }];
+/** The longest time that the cluster and the clients may take for their background work. */
+const REST_MS_MAX = 10_000;
+const STEP_MS = 100;
+const GUARANTEED_LOOK_UPS_MIN = 30;
+
+export class Round {
+  readonly #run: Run;
+  readonly #time: VirtualTime;
+  readonly #shadow: Shadow;
+  readonly #load: Load;
+  readonly #random: RandomStream;
+  readonly #stored: StoredBucket;
+  readonly #guarantees: Guarantees;
+  readonly #programs: Program[] = [];
+  readonly #complaints: string[] = [];
+  /** Since when every index is verified in every partition. */
+  #verifiedMs = Infinity;
+  /** A duplicate would keep `reindex` from building the unique index. */
+  #avoidsDuplicates = true;
+  #stamps = 0;
+  #isEnding = false;
+
+  constructor(run: Run, time: VirtualTime, shadow: Shadow, load: Load) {
+    this.#run = run;
+    this.#time = time;
+    this.#shadow = shadow;
+    this.#load = load;
+    this.#random = run.world.random.stream(`workload ${load.name}`);
+    this.#stored = new StoredBucket(shadow, load.name);
+    this.#guarantees = new Guarantees(shadow.timeline, load.name, load.destroysEntries !== true);
+    shadow.onChange = () => this.#checkState();
+  }
+
+  /** Returns the violations. */
+  async play(): Promise<string[]> {
+    const readers = [this.#start('covering'), this.#start('covering')];
+    const founder = await this.#time.until(this.#fill());
+    const loops = [
+      ...this.#load.writers.map(([kind, writes]) => {
+        const writer = this.#start(kind);
+        return this.#repeat(writer, 60, () => this.#write(writer, this.#random.pick(writes)));
+      }),
+      ...readers.map((reader) => this.#repeat(reader, 30, () => this.#lookUp(reader, drawLookUp(this.#random)))),
+    ];
+    await this.#build(founder);
+    await this.#passUnsteadily(400);
+    await this.#strike();
+    const backup = this.#load.restores && collect(this.#start('plain').client.backup());
+    await this.#passUnsteadily(400);
+    this.#isEnding = true;
+    await this.#time.until(Promise.all(loops));
+    if (backup) await this.#time.until(this.#restore(backup));
+    await this.#rest([readers[0]!, this.#start('covering')]);
+    await this.#time.until(Promise.all(this.#programs.map(({ client }) => client.close())));
+
+    const judged = this.#guarantees.lookUps.filter(({ isGuaranteed, error }) => isGuaranteed && !error).length;
+    if (judged < GUARANTEED_LOOK_UPS_MIN) this.#complaints.push(`only ${judged} look-ups were checked in full`);
+    return [...this.#complaints, ...this.#guarantees.complaints()];
+  }
+
+  /** Writes the first records, and returns the kind of their writer. A first record builds its writer's indexes. */
+  async #fill(): Promise<Kind> {
+    const { isCovered } = this.#load;
+    const kind = this.#random.pick(['covering', 'plain', 'release-0.7'] as const);
+    const founder = this.#start(isCovered ? 'covering' : kind);
+    for (const key of KEYS) await this.#write(founder, put, key);
+    return founder.kind;
+  }
+
+  /** Runs the invariants that hold in every state. */
+  #checkState(): void {
+    const { nowMs } = this.#run.world;
+    this.#verifiedMs = this.#stored.isVerified() ? Math.min(this.#verifiedMs, nowMs) : Infinity;
+    if (this.#complaints.length > 0) return;
+    const found = [...this.#stored.uncoveredRecords(), ...(this.#load.isCovered ? this.#stored.unawareTraces() : [])];
+    this.#complaints.push(...found.map((complaint) => `at ${nowMs} ms, ${complaint}`));
+  }
+
+  async #strike(): Promise<void> {
+    const { nemesis } = this.#run;
+    const random = this.#random;
+    const processes = this.#programs.map(({ process }) => process);
+    inflict(this.#run, random.pick(STRIKES), 0, 0, { processes, crash: () => undefined });
+    await this.#time.pass(random.int(300, 900));
+    nemesis.heal();
+  }
+
+  /** Pauses one program after another, so that the others' whole calls fall between two steps of its call. */
+  async #passUnsteadily(durationMs: number): Promise<void> {
+    const { world } = this.#run;
+    const random = this.#random;
+    for (const endMs = world.nowMs + durationMs; world.nowMs < endMs;) {
+      const { process } = random.pick(this.#programs);
+      world.clients.pause(process);
+      await this.#time.pass(random.int(5, 50));
+      world.clients.resume(process);
+    }
+  }
+
+  async #restore(backup: Promise<Uint8Array[]>): Promise<void> {
+    const chunks = await backup;
+    const operator = this.#start('plain');
+    const call = await this.#call(operator, async () => {
+      await operator.client.deletePrefix('', { all: true });
+      await operator.client.restore(async function* () {
+        yield* chunks;
+      });
+    });
+    this.#guarantees.writes.push({ ...call, write: { name: 'restore' }, keys: KEYS });
+  }
+
+  /** The sweep alone must clean up after covering writers. After others, look-ups must settle what they can. */
+  async #rest(readers: readonly Program[]): Promise<void> {
+    const stored = this.#stored;
+    const lookUpAll = () =>
+      Promise.all(readers.flatMap((reader) => everyLookUp.map((lookUp) => this.#lookUp(reader, lookUp))));
+    const leftovers = (): string[] => [
+      ...(this.#verifiedMs < Infinity ? [] : ['an index is not verified']),
+      ...(hasOpenTransactions(this.#run.world) ? ['a transaction is open'] : []),
+      ...stored.backlog(),
+      ...stored.staleEntries(),
+    ];
+    for (let pauseMs = STEP_MS; pauseMs < REST_MS_MAX && leftovers().length > 0; pauseMs *= 2) {
+      if (!this.#load.isCovered) await this.#time.until(lookUpAll());
+      await this.#time.pass(pauseMs);
+    }
+    this.#complaints.push(...leftovers().map((leftover) => `at rest, ${leftover}`));
+    await this.#time.until(lookUpAll());
+    await this.#time.pass(STEP_MS);
+  }
+
+  /** The indexes that release 0.7 has built get verified in the background, so the builder declares no others. */
+  async #build(founder: Kind): Promise<void> {
+    const isMigration = founder === 'release-0.7';
+    this.#avoidsDuplicates = !isMigration;
+    if (founder !== 'covering')
+      await this.#time.until(this.#write(this.#start(isMigration ? 'knows-tags' : 'covering'), reindex));
+    for (let waitedMs = 0; waitedMs < REST_MS_MAX && this.#verifiedMs === Infinity; waitedMs += STEP_MS)
+      await this.#time.pass(STEP_MS);
+    if (this.#verifiedMs === Infinity) this.#complaints.push('the indexes never got verified');
+    this.#avoidsDuplicates = false;
+  }
+
+  #start(kind: Kind): Program {
+    const program = new Program(this.#run.world, this.#time, kind, this.#load.name);
+    this.#programs.push(program);
+    return program;
+  }
+
+  async #repeat(program: Program, pauseMsMax: number, step: () => Promise<void>): Promise<void> {
+    while (!this.#isEnding && this.#complaints.length === 0) {
+      await step();
+      await program.run(() => sleep(this.#random.int(1, pauseMsMax)));
+    }
+  }
+
+  async #write(program: Program, write: Write, key = this.#random.pick(KEYS)): Promise<void> {
+    const random = this.#random;
+    const other = random.pick(KEYS.filter((each) => each !== key));
+    const user = this.#drawUser(key);
+    const given = { ...program, random, key, other, user, expiry: random.pick(EXPIRIES) };
+    const call = await this.#call(program, () => write.run(given));
+    this.#guarantees.writes.push({ ...call, write, keys: write.changes(given), user });
+  }
+
+  #drawUser(key: string): User {
+    const random = this.#random;
+    this.#stamps += 1;
+    return {
+      email: VALUES.email[this.#avoidsDuplicates ? KEYS.indexOf(key) : random.int(0, VALUES.email.length)] ?? null,
+      team: random.pick(VALUES.team),
+      tags: VALUES.tags.filter(() => random.chance(0.5)),
+      stamp: this.#stamps,
+    };
+  }
+
+  async #lookUp(program: Program, lookUp: LookUp): Promise<void> {
+    this.#guarantees.lookUps.push({ ...(await this.#call(program, () => answerOf(program, lookUp))), lookUp });
+  }
+
+  #call<Result>(program: Program, act: () => Promise<Result>): Promise<Call<Result>> {
+    const { world } = this.#run;
+    return program.run(async () => {
+      this.#shadow.catchUp();
+      const beganMs = world.nowMs;
+      const outcome = await act().then(
+        (result) => ({ result }),
+        (error: KvorumError) => ({ error }),
+      );
+      this.#shadow.catchUp();
+      return { program, beganMs, endedMs: world.nowMs, isGuaranteed: this.#verifiedMs <= beganMs, ...outcome };
+    });
+  }
+}

@@ -1,0 +1,230 @@
+/** Writes through a bucket cover its indexes, respect the unique values of unaware writers, and need few requests. */
+import { dataGroups } from '@kvorum/common/internal';
+import { describe, expect, it, vi } from 'vitest';
+import type { Client } from '../../src/index.ts';
+import { createIdempotencyKey } from '../../src/index.ts';
+import { collect, refusal, sharedCluster } from '../shared-cluster.ts';
+import { entriesOf, indexes, keysOf } from './support.ts';
+
+const cluster = await sharedCluster();
+const { client } = cluster;
+const HOUR_MS = 3_600_000;
+const taken = (key: string, holder: string) => ({ ...refusal('unique-violation'), key, holder });
+const user = (value: string) => ({ email: value, team: value });
+let count = 0;
+
+/** The marks that a bucket's indexes have ever had, and the records that are marked now. */
+async function marksOf(bucket: string): Promise<{ ever: number; records: string[] }> {
+  const context = client.context();
+  const keys = await collect(client.keys({ prefix: `${bucket}#index#` }));
+  const marks = { ever: 0, records: [] as string[] };
+  for (const { key } of keys.filter(({ keyText }) => /#index#[nu][^,]*,$/.test(keyText)))
+    for (const group of dataGroups(context.core.layout)) {
+      const { reply } = await context.submit({ type: 'index-marks', key, after: 0 }, {}, undefined, group);
+      marks.ever += reply.state.newestMark;
+      for (const { record } of reply.marks) marks.records.push(`${Buffer.from(record)}`.slice(bucket.length + 1));
+    }
+  return marks;
+}
+
+/** The types of the requests that a client sends during a call. */
+async function requestsOf(sender: Client, call: () => Promise<unknown>): Promise<string[]> {
+  using submit = vi.spyOn(sender.context().core, 'submit');
+  await call();
+  return submit.mock.calls.map(([{ type }]) => type);
+}
+
+describe.each([
+  ['several partitions', () => `b${(count += 1)}`],
+  ['one partition', () => `{b${(count += 1)}}`],
+])('a bucket in %s', (_, newName) => {
+  /** Returns a bucket with built indexes, and a view of it without them. */
+  async function newBucket(declared: object = indexes) {
+    const users = client.bucket(newName(), { indexes: declared });
+    await users.put('first', {});
+    return { users, unaware: client.bucket(users.name) };
+  }
+
+  it('leaves no mark and lists its entries, however it is written', async () => {
+    const { users, unaware } = await newBucket();
+    await using lease = await client.lease({ ttlMs: 60_000 });
+    await using guard = await client.mutex(users.name).acquire();
+    const { version } = await users.create('ada', user('a'));
+    await users.cas('ada', { expectedVersion: version }, user('b'));
+    await users.update('ada', () => user('c'));
+    await users.put('ada', user('d'), { ttlMs: HOUR_MS, idempotencyKey: createIdempotencyKey() });
+    await users.put('ada', user('e'), { keepTtl: true, guard });
+    await users.touch('ada', HOUR_MS);
+    await users.persist('ada');
+    await users.revert('ada', version);
+    await users.put('ben', user('f'), { lease });
+    await client.atomic().in(users).put('cy', user('g')).put('cy', user('h')).put('di', user('i')).commit();
+    await client.transaction((tx) => {
+      tx.in(users).put('cy', user('i'));
+      tx.in(users).put('di', user('h'));
+    });
+    await users.delete('di');
+    expect(await marksOf(users.name)).toEqual({ ever: 0, records: [] });
+    expect(await entriesOf(client, users.name)).toHaveLength(6);
+
+    await unaware.clear();
+    await expect.poll(() => entriesOf(client, users.name)).toEqual([]);
+  });
+
+  it('covers the record of an unaware writer by a touch', async () => {
+    const { users, unaware } = await newBucket();
+    await unaware.put('ada', user('a'));
+    await users.touch('ada', HOUR_MS);
+    expect((await marksOf(users.name)).records).toEqual([]);
+    await unaware.delete('ada');
+    await expect.poll(() => entriesOf(client, users.name)).toEqual([]);
+  });
+
+  it('refuses a value that an unaware writer has taken, in every way to write', async () => {
+    const { users, unaware } = await newBucket();
+    const writes = [
+      (next: object) => users.put('ben', next),
+      (next: object) => users.create('ben', next),
+      (next: object) => users.update('ben', () => next),
+      (next: object) => client.atomic().in(users).put('ben', next).commit(),
+      (next: object) => client.transaction((tx) => tx.in(users).put('ben', next)),
+    ];
+    for (const [at, write] of writes.entries()) {
+      await unaware.put('ada', user(`e${at}`));
+      await expect(write(user(`e${at}`))).rejects.toMatchObject(taken('ben', 'ada'));
+    }
+    await users.put('ben', user('e0'));
+  });
+
+  it('refuses a value while its entry expires, and after it was deleted', async () => {
+    const { users } = await newBucket();
+    await users.put('ada', { email: 'a' });
+    const [entry] = await entriesOf(client, users.name);
+    const claim = () => expect(users.create('ben', { email: 'a' })).rejects.toMatchObject(taken('ben', 'ada'));
+    await client.touch(entry!, 100);
+    while ((await marksOf(users.name)).ever === 0) await claim();
+    await claim();
+    await expect.poll(() => entriesOf(client, users.name)).toEqual([entry]);
+    await client.delete(entry!);
+    await claim();
+  });
+
+  it('updates a duplicate, which stays marked and keeps its value when the holder goes', async () => {
+    const { users, unaware } = await newBucket({
+      email: { unique: true, keys: (each: { emails?: [] }) => each.emails },
+    });
+    await users.put('ada', { emails: ['a'] });
+    await unaware.put('ben', { emails: ['a'] });
+    await users.put('ben', { emails: ['a', 'b'] });
+    expect((await marksOf(users.name)).records).toEqual(['ben']);
+    expect((await users.index('email').get('a'))?.key).toBe('ada');
+    await users.delete('ada');
+    await expect(users.put('cy', { emails: ['a'] })).rejects.toMatchObject(taken('cy', 'ben'));
+    await expect(users.put('cy', { emails: ['b'] })).rejects.toMatchObject(taken('cy', 'ben'));
+    await unaware.delete('ben');
+    await expect.poll(() => entriesOf(client, users.name)).toEqual([]);
+  });
+
+  it('marks one of two duplicates that are updated together and have no entry', async () => {
+    const { users, unaware } = await newBucket();
+    for (const key of ['ada', 'ben']) await unaware.put(key, { email: 'a' });
+    await client.atomic().in(users).put('ada', user('a')).put('ben', user('a')).commit();
+    expect((await marksOf(users.name)).records).toHaveLength(1);
+  });
+
+  it('does not settle for an update that keeps its unique value', async () => {
+    const { users, unaware } = await newBucket();
+    await users.put('ada', user('a'));
+    await unaware.put('ben', user('b'));
+    const update = () => users.update('ada', () => ({ ...user('a'), age: 36 }));
+    expect(await requestsOf(client, update)).toEqual(['get', 'get', 'atomic']);
+  });
+
+  it('is cleared without a look at its entries', async () => {
+    const { users, unaware } = await newBucket();
+    const requestsToClear = async (bucket: typeof unaware) => {
+      for (const key of ['first', 'second']) await users.put(key, user(key));
+      return (await requestsOf(client, () => bucket.clear())).filter((type) => type !== 'index-marks').sort();
+    };
+    expect(await requestsToClear(users)).toEqual(await requestsToClear(unaware));
+    await expect.poll(() => entriesOf(client, users.name)).toEqual([]);
+  });
+});
+
+describe('a bucket in several partitions', () => {
+  it('creates a record after one round of reads', async () => {
+    const users = client.bucket('created', { indexes });
+    await users.put('first', {});
+    const requests = await requestsOf(client, () => users.create('ada', user('a')));
+    // The gets read the two markers and the unique entry, and not the record.
+    expect(requests.sort()).toEqual(['atomic', 'get', 'get', 'get', 'index-entry', ...Array(4).fill('index-marks')]);
+    await expect(users.create('first', user('a'))).rejects.toMatchObject(refusal('already-exists'));
+  });
+
+  it('is cleared of the entries that an unaware writer has put', async () => {
+    const users = client.bucket('imported', { indexes });
+    await users.put('first', {});
+    for (const key of ['a', 'b', 'c', 'd']) {
+      await client.put(`imported/${key}`, JSON.stringify({ email: key }));
+      await client.put(`imported#index#uemail,s${key},`, key);
+    }
+    await users.clear();
+    await expect.poll(() => entriesOf(client, 'imported')).toEqual([]);
+    await expect.poll(() => marksOf('imported')).toMatchObject({ records: [] });
+  });
+});
+
+describe('a put in a bucket within one partition', () => {
+  const newBucket = () => client.bucket(`{b${(count += 1)}}`, { indexes });
+
+  it('is one request, also in a new client, and replaces the old entries', async () => {
+    const { name } = newBucket();
+    await client.bucket(name, { indexes }).put('ada', user('a'));
+    await using fresh = await cluster.connect();
+    const users = fresh.bucket(name, { indexes });
+    expect(await requestsOf(fresh, () => users.put('ada', user('b')))).toEqual(['atomic']);
+    expect(await requestsOf(fresh, () => users.put('ada', user('b')))).toEqual(['atomic']);
+    expect(await requestsOf(fresh, () => users.create('ben', user('a'), { ttlMs: HOUR_MS }))).toEqual(['atomic']);
+    expect(await keysOf(users.index('email').scan())).toEqual(['ben', 'ada']);
+    const lifetimes = await Promise.all((await entriesOf(client, name)).map((entry) => client.ttl(entry)));
+    expect(lifetimes.map((each) => each!.expiresInMs! > HOUR_MS)).toEqual([true, false, true, false]);
+  });
+
+  it('is one request again once the client has settled an unaware write', async () => {
+    const users = newBucket();
+    await users.put('ada', user('a'));
+    await client.bucket(users.name).put('ben', user('b'));
+    // A put that keeps its value claims nothing, and still gets the client to settle.
+    await expect.poll(() => requestsOf(client, () => users.put('ada', user('a')))).toEqual(['atomic']);
+  });
+
+  it('replays its result and its violation under an idempotency key', async () => {
+    const users = newBucket();
+    await users.put('first', {});
+    const [put, violate] = [{ idempotencyKey: createIdempotencyKey() }, { idempotencyKey: createIdempotencyKey() }];
+    const { version } = await users.put('ada', user('a'), put);
+    await expect(users.put('ben', user('a'), violate)).rejects.toMatchObject(taken('ben', 'ada'));
+    await users.delete('ada');
+    expect((await users.put('ada', user('a'), put)).version).toBe(version);
+    await expect(users.put('ben', user('a'), violate)).rejects.toMatchObject(refusal('unique-violation'));
+    expect(await users.count()).toBe(1);
+  });
+
+  it('is a transaction while the index is not built, and is not rejected each time', async () => {
+    const users = newBucket();
+    await client.bucket(users.name).put('ada', user('a'));
+    await expect(users.put('ben', user('a'))).rejects.toMatchObject(taken('ben', 'ada'));
+    await users.put('ben', user('b'));
+    const requests = await requestsOf(client, () => users.put('ben', user('c')));
+    expect(requests.filter((type) => type === 'atomic')).toHaveLength(1);
+    expect(await entriesOf(client, users.name)).toHaveLength(2);
+  });
+
+  it('builds the index again in a bucket that was deleted with its markers', async () => {
+    const users = newBucket();
+    await users.put('ada', user('a'));
+    await client.deletePrefix(users.name);
+    await users.put('ben', user('a'));
+    expect((await users.index('email').get('a'))?.key).toBe('ben');
+  });
+});

@@ -1,0 +1,84 @@
+/** Indexes that are declared with `keys`. */
+import { describe, expect, it } from 'vitest';
+import { InvalidValueError, richJson } from '../../src/index.ts';
+import { outcomeOf, refusal, sharedCluster } from '../shared-cluster.ts';
+import { entriesOf, keysOf } from './support.ts';
+
+interface Post {
+  readonly tags?: unknown;
+  readonly slugs?: string[];
+}
+
+const { client } = await sharedCluster();
+const indexes = {
+  tag: { keys: (post: Post) => post.tags },
+  slug: { unique: true, keys: (post: Post) => new Set(post.slugs) },
+};
+let count = 0;
+const newBucket = () => client.bucket(`b${(count += 1)}`, { codec: richJson(), indexes });
+const numbered = (length: number, start = '') => Array.from({ length }, (_, at) => `${start}${at}`);
+
+describe('an index with several values per record', () => {
+  it('finds a record under each value, and follows its changes', async () => {
+    const posts = newBucket();
+    await posts.put('one', { tags: ['a', 'b', 'a', null, ['c', 1], ['c', undefined]] });
+    await posts.put('two', { tags: ['b'] });
+    await posts.put('none', { tags: [] });
+    expect(await entriesOf(client, posts.name)).toHaveLength(4);
+    expect(await keysOf(posts.index('tag').getAll('b'))).toEqual(['one', 'two']);
+    expect(await keysOf(posts.index('tag').getAll(['c', 1]))).toEqual(['one']);
+    expect(await keysOf(posts.index('tag').scan())).toEqual(['one', 'two']);
+
+    await posts.update('one', () => ({ tags: ['b', 'd'] }));
+    expect(await keysOf(posts.index('tag').getAll('a'))).toEqual([]);
+    expect(await keysOf(posts.index('tag').getAll('d'))).toEqual(['one']);
+    await posts.delete('two');
+    expect(await entriesOf(client, posts.name)).toHaveLength(2);
+  });
+
+  it('gives each unique value to one record', async () => {
+    const posts = newBucket();
+    await posts.put('one', { slugs: ['a', 'b', 'b'] });
+    const taken = { ...refusal('unique-violation'), index: 'slug', key: 'two', holder: 'one' };
+    await expect(posts.create('two', { slugs: ['c', 'b'] })).rejects.toMatchObject(taken);
+    expect(await posts.index('slug').get('c')).toBeUndefined();
+    await client
+      .atomic()
+      .in(posts)
+      .put('two', { slugs: ['c', 'b'] })
+      .put('one', { slugs: ['a'] })
+      .commit();
+    const holders = await Promise.all(['a', 'b', 'c'].map((slug) => posts.index('slug').get(slug)));
+    expect(holders.map((holder) => holder?.key)).toEqual(['one', 'two', 'two']);
+  });
+
+  it('is another index than one that is declared with key under its name', async () => {
+    const before = client.bucket('renamed', { indexes: { tag: { key: (post: Post) => post.tags } } });
+    await before.put('one', { tags: ['a', 'b'] });
+    const posts = client.bucket('renamed', { indexes });
+    await expect(posts.index('tag').getAll('a')).rejects.toMatchObject(refusal('index-not-built'));
+    await posts.reindex();
+    expect(await keysOf(posts.index('tag').getAll('a'))).toEqual(['one']);
+    expect(await keysOf(before.index('tag').getAll(['a', 'b']))).toEqual(['one']);
+    expect(await posts.reindex({ drop: ['tag'] })).toMatchObject({ dropped: ['tag'] });
+    expect(await entriesOf(client, 'renamed')).toHaveLength(2);
+  });
+
+  it.each([
+    ['too many values', numbered(1001), /"tag" gives the record 1001 values, and the limit is 1000; return fewer/],
+    ['too long values', numbered(250, 'x'.repeat(600)), /"tag" .* entries take \d+ bytes.*; return fewer or shorter/],
+    ['one value in place of a list', 'a', /"tag" failed \(keys must return an array or a set/],
+    ['a value that no index holds', [{}], /"tag" failed \(an index holds strings/],
+  ])('refuses %s', async (_, tags, message) => {
+    const posts = newBucket();
+    const error = await posts.put('one', { tags }).catch((thrown: unknown) => thrown);
+    expect(error).toBeInstanceOf(InvalidValueError);
+    expect(error).toMatchObject({ ...refusal('invalid-value', message), key: 'one' });
+    expect(await posts.count()).toBe(0);
+  });
+
+  it('refuses a declaration with both key and keys', async () => {
+    const declare = () => client.bucket('both', { indexes: { tag: { key: () => 1, keys: () => [1] } } });
+    await expect(outcomeOf(declare)).rejects.toMatchObject(refusal('bad-request', /keys takes the place of key/));
+  });
+});

@@ -1,0 +1,48 @@
+/**
+ * What servers know about the keys of a bucket's index. The client's index-keys.ts specifies them. Stateless.
+ *
+ * A _marker_ names an index, and implies the stored prefix of its bucket. An _entry_ is a key that continues a marker
+ * with a position. Its value, the _holder_, is the key of a record without the bucket's prefix. A _record_ is a key
+ * under that prefix, unless it belongs to the indexes of a nested bucket.
+ */
+import { bytesToMapKey, mapKeyToBytes } from '../encoding/codec.ts';
+import { supports } from '../settings/features.ts';
+import { isHidden } from './hidden-keys.ts';
+
+const MARKER = /^([^]*)#index#[nu][^#,/]*,$/;
+const ENTRY = /#index#[nu][^#,/]*,[^#/]+$/;
+const POSITION = /^[^#/]+$/;
+/** The end of a marker, an entry or a stamp. */
+const INDEX_KEY = /#index#(?:[nu][^,/]*,[^/]*|x[\da-f]{64}\.\d*)$/;
+
+/** The stored prefix of the bucket whose index has this marker; undefined if the key is no marker. @internal */
+export function bucketPrefixOf(marker: Uint8Array): Uint8Array | undefined {
+  const bucket = isHidden(marker) ? undefined : MARKER.exec(bytesToMapKey(marker))?.[1];
+  return bucket === undefined ? undefined : mapKeyToBytes(`${bucket}/`);
+}
+
+/** @internal */
+export function isEntryOf(marker: Uint8Array, key: Uint8Array): boolean {
+  return startsWith(key, marker) && POSITION.test(bytesToMapKey(key.subarray(marker.length)));
+}
+
+/** Whether the key is a record of the bucket with this stored prefix. @internal */
+export function isRecordOf(prefix: Uint8Array, key: Uint8Array): boolean {
+  return startsWith(key, prefix) && !INDEX_KEY.test(bytesToMapKey(key.subarray(prefix.length)));
+}
+
+/**
+ * Whether the key is an entry that follows its record: servers delete it, and clients repair it. A revert or a partial
+ * restore causes such changes itself, so they are no conflicts. It marks each record that it writes, and may therefore
+ * leave a changed entry alone.
+ *
+ * @internal
+ */
+export function isMaintainedEntry(layout: Parameters<typeof supports>[0], key: Uint8Array): boolean {
+  return supports(layout, 'indexes') && ENTRY.test(bytesToMapKey(key));
+}
+
+function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
+  for (let at = 0; at < prefix.length; at += 1) if (key[at] !== prefix[at]) return false;
+  return true;
+}

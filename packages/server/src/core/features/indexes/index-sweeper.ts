@@ -1,0 +1,49 @@
+/**
+ * Sweeps the indexes of the groups that this node leads. sweep-pass.ts says what a sweep removes.
+ *
+ * State: a sweep for each group that this node has led while the group had an index.
+ */
+import type { GroupId } from '@kvorum/common';
+import { GroupSweep } from './group-sweep.ts';
+import type { SweepHost } from './sweep-host.ts';
+
+export class IndexSweeper {
+  readonly #host: SweepHost;
+  readonly #sweeps = new Map<GroupId, GroupSweep>();
+  #transactions = 0;
+  #isStopped = false;
+
+  constructor(host: SweepHost) {
+    this.#host = host;
+  }
+
+  /** Must be called when a replica has applied entries, and when it has begun to lead. */
+  wake(group: GroupId): void {
+    const replica = this.#host.replicas.get(group);
+    const tables = replica?.term.node === this.#host.self ? replica.logState?.coordination : undefined;
+    if (replica === undefined || tables === undefined || tables.indexes.bytes === 0 || this.#isStopped) return;
+    let sweep = this.#sweeps.get(group);
+    if (sweep?.isCurrent !== true) {
+      sweep?.stop();
+      sweep = new GroupSweep(this.#host, replica, tables, () => this.#nextSequence());
+      this.#sweeps.set(group, sweep);
+    }
+    sweep.wake();
+  }
+
+  /** Must be called when a replica has closed. */
+  forget(group: GroupId): void {
+    this.#sweeps.get(group)?.stop();
+    this.#sweeps.delete(group);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const sweep of this.#sweeps.values()) sweep.stop();
+  }
+
+  #nextSequence(): number {
+    this.#transactions += 1;
+    return this.#transactions;
+  }
+}

@@ -1,0 +1,53 @@
+/** The commands that register an index, and the checks that transactions make on one. Stateless. */
+import type { CommandResult, Version } from '@kvorum/common';
+import type {
+  IndexCheck,
+  IndexRegisterCommand,
+  IndexRegistered,
+  IndexUnregisterCommand,
+} from '@kvorum/common/internal';
+import { stateOf } from '../indexes/index-answers.ts';
+import type { Registration } from '../indexes/registration-table.ts';
+import type { Keyspace } from '../keyspace.ts';
+import type { ApplyContext } from '../state-machine.ts';
+import { KEY_WORK_BYTES } from '../state-machine.ts';
+
+export function register(
+  keys: Keyspace,
+  { key, verifies }: IndexRegisterCommand,
+  revision: Version,
+  { header }: ApplyContext,
+): IndexRegistered {
+  const { indexes } = keys;
+  if (verifies === undefined)
+    return registered(keys, indexes.register(key, revision, keys.get(key) !== undefined, header?.shares ?? 1));
+  const index = indexes.registrationOf(key);
+  return registered(keys, index?.since === verifies ? indexes.verify(index) : index);
+}
+
+export function unregister(keys: Keyspace, { key, upTo = Infinity }: IndexUnregisterCommand): IndexRegistered {
+  const index = keys.indexes.registrationOf(key);
+  if (index !== undefined && index.registeredAt <= upTo) keys.indexes.unregister(index);
+  return registered(keys, keys.indexes.registrationOf(key));
+}
+
+export function clean({ indexes }: Keyspace, version: Version, context: ApplyContext): CommandResult {
+  context.workBytes += KEY_WORK_BYTES * indexes.clean();
+  return { type: 'written', version };
+}
+
+export function passesIndexCheck({ indexes, restore }: Keyspace, check: IndexCheck): boolean {
+  const index = indexes.registrationOf(check.marker);
+  if (index === undefined) return false;
+  if (check.type === 'index') {
+    const isSame = check.since === undefined || check.since === index.since;
+    return index.isVerified && isSame && index.newestMark <= (check.settled ?? Infinity);
+  }
+  return (
+    !restore.isUnfinished && indexes.hasOrphan(index, check.key, check.entry) && !indexes.isMarked(index, check.key)
+  );
+}
+
+function registered({ restore }: Keyspace, index: Registration | undefined): IndexRegistered {
+  return { type: 'index-registered', state: stateOf(index, restore.isUnfinished) };
+}

@@ -1,0 +1,111 @@
+/** Mutants of indexes: of the state machine's rules in docs/internals/indexes.md, of the sweep, and of settling. */
+
+const chaos = (load) => ({
+  file: 'packages/client/test/indexes/index-chaos.ci.test.ts',
+  title: `indexes keep their invariants: ${load}`,
+});
+/** For a rule that matters only within a few milliseconds, which random runs rarely hit. */
+const scripted = (title) => ({ file: 'packages/server/test/core/state/coordination/indexes.test.ts', title });
+
+function mutant(name, wrong, test, ...edits) {
+  const named = edits.map(([at, find, replace]) => ({ at, find, replace }));
+  return { name, area: 'indexes', wrong, breaks: 'safety', test, edits: named };
+}
+
+export const indexBugs = [
+  // The rules of the state machine.
+  mutant('index-put-unmarked', 'Rule 1: a put that does not cover an index leaves no mark.', chaos('unaware'), [
+    'leavesOwnMark',
+    'coverage === undefined || coverage.isPartial === true',
+    'coverage?.isPartial === true',
+  ]),
+  mutant('index-removal-keeps-list', 'Rule 2: the removal of a record releases no entry.', chaos('covered'), [
+    'IndexRules.#changeRecord',
+    'value === undefined ? [] :',
+    'value === undefined ? undefined :',
+  ]),
+  mutant('index-put-keeps-list', 'Rule 2: a covering put does not replace the entry list.', chaos('covered'), [
+    'IndexRules.#changeRecord',
+    'coverageOf(change)?.entries',
+    'undefined',
+  ]),
+  mutant('index-release-ignores-holder', 'Rule 3: a released entry is deleted, whomever it names.', chaos('covered'), [
+    'ReleasedEntries.dispose',
+    'found === undefined || !equalBytes(found.value, holder)',
+    'found === undefined',
+  ]),
+  mutant('index-remote-entry-forgotten', 'Rule 3: an entry in another partition becomes no orphan.', chaos('covered'), [
+    'ReleasedEntries.dispose',
+    '!isLocal || this.#isLocked(entry)',
+    'this.#isLocked(entry)',
+  ]),
+  mutant('index-lost-entry-unmarked', 'Rule 4: the record of a destroyed entry gets no mark.', chaos('damage'), [
+    'IndexRules.#handoversOf',
+    'add(before, false);',
+    ';',
+  ]),
+  mutant('index-given-entry-unmarked', 'Rule 5: an uncovered put of an entry marks no record.', chaos('damage'), [
+    'IndexRules.#handoversOf',
+    'add(after, true);',
+    ';',
+  ]),
+  mutant(
+    'index-intent-unannounced',
+    'An intent leaves its marks only when it finishes.',
+    scripted('leaves its marks when it prepares, so that no query waits: 0'),
+    ['IndexRules.announce', 'this.#inIndexes(keyChanges)', '[]'],
+  ),
+
+  // The sweep.
+  mutant('sweep-ignores-holder', 'The sweep deletes an entry that another record has taken.', chaos('covered'), [
+    'Transaction.#indexStep',
+    'found !== undefined && equalBytes(found.value, operation.holder)',
+    'found !== undefined',
+  ]),
+  mutant(
+    'sweep-ignores-listing',
+    'The sweep deletes an entry that its record has listed again.',
+    scripted('ends when its record lists the entry again'),
+    ['passesIndexCheck', 'indexes.hasOrphan(index, check.key, check.entry)', 'true'],
+  ),
+  mutant(
+    'sweep-ignores-marks',
+    'The sweep deletes an orphan whose record was marked meanwhile.',
+    scripted('returns to the list only of a marked record'),
+    ['passesIndexCheck', '!indexes.isMarked(index, check.key)', 'true'],
+  ),
+  mutant(
+    'sweep-ignores-records',
+    'The sweep drops the marks of records that exist.',
+    chaos('unaware'),
+    ['SweepPass.#dropMarksOf', 'yield* this.#absentAmong(page.marks, ({ record }) => record)', 'page.marks'],
+    ['cleanupOfMark', "{ type: 'version', key: record, version: 0 }", 'undefined'],
+  ),
+
+  // Settling.
+  mutant('look-up-unsettled', 'A look-up does not settle.', chaos('unaware'), [
+    'LookUp.catchUp',
+    'await this.#settle();',
+    ';',
+  ]),
+  mutant('look-up-forgets-duplicates', 'A look-up ignores the records that stayed marked.', chaos('unaware'), [
+    'Settled.candidates',
+    'this.#unrepaired.values()',
+    '[]',
+  ]),
+  mutant('claim-unsettled', 'A claim of a unique value ignores the marked records.', chaos('unaware'), [
+    'prepareToAdd',
+    'settled?.holders.get(entryKey) ?? []',
+    '[]',
+  ]),
+  mutant('direct-put-ignores-marks', 'A put in one request does not check for newer marks.', chaos('unaware'), [
+    'DirectPuts.plan',
+    'known && newestMark',
+    'undefined',
+  ]),
+  mutant('repair-ignores-version', 'A repair covers a record that has changed since it was read.', chaos('unaware'), [
+    'RepairPlanner.plan',
+    'this.#checks.push(unchanged(this.#fullKey, stored));',
+    '',
+  ]),
+];
