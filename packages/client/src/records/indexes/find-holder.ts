@@ -34,6 +34,7 @@ export async function findHolder<Output>(
     while (!isValid(named)) {
       const candidates = lookUp.takeCandidates();
       if (candidates.length === 0) break;
+      if (named === undefined) lookUp.reportMissingEntries(candidates);
       const marked = await Promise.all(candidates.map((candidate) => follow(lookUp, candidate)));
       // A repair gives the entry to the oldest record. If none has the value any more, it may have moved to another.
       named = marked.filter(isValid).sort((a, b) => a.version - b.version)[0] ?? (await followEntry(lookUp, entryKey));

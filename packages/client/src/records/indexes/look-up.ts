@@ -168,6 +168,15 @@ export class LookUp<Output> {
     return this.#candidates.splice(0);
   }
 
+  /** Asks for the repair of the candidates among these leads whose entries are not among them. */
+  reportMissingEntries(leads: readonly Lead[]): void {
+    const candidates = leads.filter(({ entry }) => entry === undefined);
+    if (candidates.length === 0) return;
+    const present = new Set(leads.filter(({ entry }) => entry !== undefined).map(({ entryKey }) => entryKey));
+    const lacking = candidates.filter(({ entryKey }) => !present.has(entryKey));
+    this.#settler.retry(this.index, lacking);
+  }
+
   close(): void {
     this.source.release();
     for (const [group, { state }] of this.#reports)

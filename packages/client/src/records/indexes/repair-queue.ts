@@ -1,8 +1,9 @@
 /**
  * Repairs the marked records of one index in the background, one batch at a time.
  *
- * State: the records that wait, and whether a repair has failed. Invariants: no failure reaches a caller; after one,
- * nothing is repaired until `resume`, because a reader's token or a full quota would refuse every batch.
+ * State: the records that wait, those of the running batch, and whether a repair has failed. Invariants: no failure
+ * reaches a caller; after one, nothing is repaired until `resume`, because a reader's token or a full quota would
+ * refuse every batch.
  */
 import { KvorumError } from '@kvorum/common';
 import type { IndexMark } from '@kvorum/common/internal';
@@ -28,6 +29,7 @@ export class RepairQueue {
   readonly #context: ClientContext;
   readonly #onRepaired: (records: readonly MarkedRecord[]) => void;
   readonly #waiting = new Map<string, Waiting>();
+  readonly #running = new Set<string>();
   #draining: Promise<void> | undefined;
   #hasFailed = false;
 
@@ -46,6 +48,11 @@ export class RepairQueue {
     if (this.#waiting.size > 0) this.#draining ??= this.#drain();
   }
 
+  /** Whether the record with this key waits, or is being repaired. */
+  has(key: string): boolean {
+    return this.#waiting.has(key) || this.#running.has(key);
+  }
+
   /** Resolves once no record waits. */
   async drained(): Promise<void> {
     await this.#draining;
@@ -57,7 +64,7 @@ export class RepairQueue {
 
   async #drain(): Promise<void> {
     try {
-      while (this.#waiting.size > 0) await this.#repairWaiting();
+      while (this.#waiting.size > 0) await this.#repairWaiting().finally(() => this.#running.clear());
     } catch (error) {
       // A conflict says nothing about later repairs. A deleted index, for example, may be built again at once.
       this.#hasFailed = !(error instanceof KvorumError && error.code === 'conflict');
@@ -70,7 +77,10 @@ export class RepairQueue {
     // Of two records that want one unique value, the older one gets it.
     const oldestFirst = [...this.#waiting.values()].sort((a, b) => (a.stored?.version ?? 0) - (b.stored?.version ?? 0));
     const batch = oldestFirst.slice(0, BATCH_RECORDS_MAX);
-    for (const { key } of batch) this.#waiting.delete(key);
+    for (const { key } of batch) {
+      this.#waiting.delete(key);
+      this.#running.add(key);
+    }
     const source = await KeySource.open(this.#context, {});
     const { changed, duplicates, invalid } = await repair(source, batch);
     for (const { index, key, holder } of duplicates) warnOfDuplicate(this.#context, index, key, holder);

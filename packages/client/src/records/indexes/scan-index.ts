@@ -60,13 +60,15 @@ export async function* scanIndex<Output>(
   try {
     if (span.from >= span.to) return void (await lookUp.checkBuilt());
     const yielded = new Set<string>();
-    for await (const leads of batchesOf(index, leadsIn(lookUp, positions, scan), scan.likelyMatches))
+    for await (const leads of batchesOf(index, leadsIn(lookUp, positions, scan), scan.likelyMatches)) {
+      lookUp.reportMissingEntries(leads);
       for (const match of await matchesOf(lookUp, leads, scan, span)) {
         if (yielded.has(match.key)) continue;
         yielded.add(match.key);
         lookUp.source.keepAlive();
         yield match;
       }
+    }
   } finally {
     lookUp.close();
   }

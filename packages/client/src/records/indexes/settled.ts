@@ -40,6 +40,11 @@ export class Settled {
     return this.states.get(group);
   }
 
+  /** Returns the remembered records that have these keys, each once. */
+  recordsWith(keys: readonly string[]): MarkedRecord[] {
+    return [...new Set(keys)].flatMap((key) => this.#unrepaired.get(key) ?? []);
+  }
+
   /** Returns the remembered records that the index puts at a wanted position. */
   candidates(index: StoredIndex, wants: Wants): Promise<Candidate[]> {
     return candidatesAmong(this.#unrepaired.values(), index, wants);

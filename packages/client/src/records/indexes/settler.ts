@@ -9,6 +9,8 @@
  * 1. A call relies only on a round that began after the call did.
  * 2. One round runs at a time. It goes on when its calls have given up, and keeps no process alive.
  * 3. A round that cannot remember all unrepaired records forgets everything, so the next one reads all marks again.
+ * 4. No mark announces that a duplicate's entry has become free. So a remembered record is repaired again when a call
+ *    finds its entry missing, and together with any newer record that wants its entry.
  */
 import type { GroupId, KvorumError } from '@kvorum/common';
 import { groupsOfPrefix } from '@kvorum/common';
@@ -112,6 +114,16 @@ export class Settler {
     if ((hasNewMarks && !this.#isStuck) || this.#mustStartOver()) void this.#run(index);
   }
 
+  /** Repairs the remembered ones among these records again, because a call has found their entries missing. */
+  retry(index: StoredIndex, records: readonly Pick<Candidate, 'key'>[]): void {
+    this.#repairs.add(index, this.#idleAmong(records));
+  }
+
+  /** The remembered records that no repair is pending for. */
+  #idleAmong(records: readonly Pick<Candidate, 'key'>[]): MarkedRecord[] {
+    return this.#known.recordsWith(records.map(({ key }) => key).filter((key) => !this.#repairs.has(key)));
+  }
+
   #mustStartOver(): boolean {
     return (this.#isStuck || !this.#known.isEmpty) && this.#context.clock.monotonicMs() >= this.#startOverMs;
   }
@@ -168,12 +180,20 @@ export class Settler {
 
   /** Returns false if it had to forget records. A large backlog is read only as fast as repairs make room. */
   async #remember(index: StoredIndex, records: readonly MarkedRecord[]): Promise<boolean> {
+    const rivals = await this.#rivalsOf(index, records);
     this.#draft = this.#draft.with(records);
-    this.#repairs.add(index, records);
+    this.#repairs.add(index, [...this.#idleAmong(rivals), ...records]);
     if (this.#draft.isTooLarge) await this.#repairs.drained();
     if (!this.#draft.isTooLarge) return true;
     this.#draft = Settled.NOTHING;
     return false;
+  }
+
+  /** The remembered records that want a unique entry of these records. */
+  async #rivalsOf(index: StoredIndex, records: readonly MarkedRecord[]): Promise<Candidate[]> {
+    if (!index.isUnique || this.#known.isEmpty) return [];
+    const wanted = new Set((await candidatesAmong(records, index, () => true)).map(({ entryKey }) => entryKey));
+    return this.#known.candidates(index, (entryKey) => wanted.has(entryKey));
   }
 }
 
