@@ -61,14 +61,14 @@ export const onSteps: Footprint<Steps> = {
     return locksOfSteps(tables, steps, entry);
   },
   probe: ({ keys, overdue: { mayExist } }, { checks, operations }, probe) => {
-    for (const check of checks) {
+    for (const check of sampleOf(checks, probe)) {
       const { type, key } = check;
       if (type === 'lock') continue;
       if (mayExist) keys.probe(key, true, probe);
       if (isIndexStep(check)) probe.read(() => passesIndexCheck(keys, check));
       else if (!mayExist) probe.read(() => keys.get(key));
     }
-    for (const operation of operations) {
+    for (const operation of sampleOf(operations, probe)) {
       keys.probe(operation.key, mayExist || !isBlind(operation), probe);
       if (operation.type === 'put' || 'marker' in operation) keys.probeNamed(operation, probe);
     }
@@ -132,6 +132,11 @@ export const onIntents: Footprint<FinishCommand> = {
         if (typeof locked !== 'number') keys.probe(locked, true, probe);
   },
 };
+
+/** The first step, and those of the others that the probe takes. */
+function sampleOf<Step>(steps: readonly Step[], probe: ReadProbe): Step[] {
+  return steps.filter((_, at) => at === 0 || probe.takeSample());
+}
 
 /**
  * Expires only this key, not the rest of its overdue lease, so that a short command cannot cause the work of many large
