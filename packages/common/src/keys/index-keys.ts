@@ -11,9 +11,10 @@ import { isHidden } from './hidden-keys.ts';
 
 const MARKER = /^([^]*)#index#[nu][^#,/]*,$/;
 const ENTRY = /#index#[nu][^#,/]*,[^#/]+$/;
-const POSITION = /^[^#/]+$/;
 /** The end of a marker, an entry or a stamp. */
 const INDEX_KEY = /#index#(?:[nu][^,/]*,[^/]*|x[\da-f]{64}\.\d*)$/;
+const NUMBER_SIGN = 0x23;
+const SLASH = 0x2f;
 
 /** The stored prefix of the bucket whose index has this marker; undefined if the key is no marker. @internal */
 export function bucketPrefixOf(marker: Uint8Array): Uint8Array | undefined {
@@ -23,12 +24,15 @@ export function bucketPrefixOf(marker: Uint8Array): Uint8Array | undefined {
 
 /** @internal */
 export function isEntryOf(marker: Uint8Array, key: Uint8Array): boolean {
-  return startsWith(key, marker) && POSITION.test(bytesToMapKey(key.subarray(marker.length)));
+  const { length } = marker;
+  if (key.length === length || !startsWith(key, marker)) return false;
+  return !key.includes(NUMBER_SIGN, length) && !key.includes(SLASH, length);
 }
 
 /** Whether the key is a record of the bucket with this stored prefix. @internal */
 export function isRecordOf(prefix: Uint8Array, key: Uint8Array): boolean {
-  return startsWith(key, prefix) && !INDEX_KEY.test(bytesToMapKey(key.subarray(prefix.length)));
+  if (!startsWith(key, prefix)) return false;
+  return !key.includes(NUMBER_SIGN, prefix.length) || !INDEX_KEY.test(bytesToMapKey(key.subarray(prefix.length)));
 }
 
 /**
