@@ -18,7 +18,6 @@ import { readStored } from './commit-plans.ts';
 import { EntryDifferences } from './entry-differences.ts';
 import { holderIn } from './index-keys.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
-import { markedRecords } from './marked-records.ts';
 import { droppedMeanwhile, saysBuilt, setMarker } from './markers.ts';
 import type { Registration } from './registration.ts';
 import { isRestoring, isVerified, readRegistration, register, verify } from './registration.ts';
@@ -27,6 +26,7 @@ import { repair } from './repair.ts';
 import { deleteStaleEntries, scanEntries } from './stale-entries.ts';
 import type { StoredIndex } from './stored-index.ts';
 import type { IndexDuplicate } from './unique-violation-error.ts';
+import { markedRecords } from './unsettled-records.ts';
 
 export const DUPLICATES_MAX = 1000;
 
@@ -122,7 +122,7 @@ export class IndexBuild {
   async finish(): Promise<void> {
     const { index, registration } = this;
     if (registration !== undefined && !this.#isRestoring) {
-      const marked = markedRecords(this.#source, index, registration.keys());
+      const marked = markedRecords(this.#source, index);
       for await (const result of mapBatches(marked, (batch) => repair(this.#source, batch))) this.#count(result);
       // Look-ups take a verified index for built, and duplicates keep a new index unbuilt.
       if (saysBuilt(this.#marker) || this.#duplicates.size === 0)

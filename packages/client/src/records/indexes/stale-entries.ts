@@ -7,10 +7,10 @@ import { commitPlans, readStored, unchanged } from './commit-plans.ts';
 import { holderIn } from './index-keys.ts';
 import { LOWEST } from './index-encoding.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
-import { markedRecords } from './marked-records.ts';
 import { isVerified, readRegistration } from './registration.ts';
 import { repair } from './repair.ts';
 import type { StoredIndex } from './stored-index.ts';
+import { markedRecords } from './unsettled-records.ts';
 
 /** Whether the entry with this key, for this record, may be missing or stale. */
 export type IsSuspect = (entryKey: string, holder: string) => boolean;
@@ -53,8 +53,7 @@ export async function deleteUnlistedEntries(source: KeySource, index: StoredInde
     await deleteStaleEntries(source, index);
     return;
   }
-  const marked = markedRecords(source, index, registration.keys());
-  for await (const batch of batchesOf(marked)) await repair(source, batch);
+  for await (const batch of batchesOf(markedRecords(source, index))) await repair(source, batch);
 }
 
 export function scanEntries(source: KeySource, marker: string): AsyncIterable<ScannedKey> {

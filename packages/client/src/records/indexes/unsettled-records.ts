@@ -7,6 +7,7 @@ import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { textDecoder } from '../../calls/boundary/results.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { KeySource } from './key-source.ts';
+import type { Repair } from './repair-plan.ts';
 import type { Positions, StoredIndex } from './stored-index.ts';
 
 /** The most marked records that are read at once. */
@@ -96,6 +97,27 @@ export async function readMarkedSince(
   read: States,
   take: (records: MarkedRecord[]) => Promise<void>,
 ): Promise<States> {
+  const reached = new Map<GroupId, IndexState>();
+  for await (const records of markedSince(source, index, read, reached)) await take(records);
+  return reached;
+}
+
+/** Yields the repair of every record that is marked throughout the iteration, with the value that sizes its batch. */
+export async function* markedRecords(
+  source: KeySource,
+  index: StoredIndex,
+): AsyncGenerator<Repair & { readonly value: Uint8Array | undefined }, void, undefined> {
+  for await (const records of markedSince(source, index, new Map(), new Map()))
+    for (const { key, stored, marks } of records) yield { index, key, stored, marks, value: stored?.value };
+}
+
+/** Yields the batches of `readMarkedSince`, and adds the state of each finished group to `reached`. */
+async function* markedSince(
+  source: KeySource,
+  index: StoredIndex,
+  read: States,
+  reached: Map<GroupId, IndexState>,
+): AsyncGenerator<MarkedRecord[], void, undefined> {
   const marker = keyBytes(index.marker);
   const ask = (group: GroupId, after: number) =>
     source.query(group, { type: 'index-marks', key: marker, after }, 'index-marks');
@@ -104,26 +126,22 @@ export async function readMarkedSince(
     const page = await ask(group, after);
     return { group, first: after === lastMarkRead(read.get(group), page.state) ? page : await ask(group, 0) };
   };
-  const states = new Map<GroupId, IndexState>();
   const pending: IndexMark[] = [];
-  const flush = async (): Promise<void> => {
-    for await (const records of recordsOf(source, index, pending.splice(0))) await take(records);
-  };
+  const flush = () => recordsOf(source, index, pending.splice(0));
   for (const { group, first } of await Promise.all(groupsOfPrefix(source.layout, marker).map(firstPageOf))) {
     let page = first;
     pending.push(...page.marks);
     while (page.next !== undefined) {
       // The marks that arrive meanwhile are only collected, which is faster than any writer. So the loop ends.
-      if (page.next < (first.state?.newestMark ?? 0)) await flush();
+      if (page.next < (first.state?.newestMark ?? 0)) yield* flush();
       page = await ask(group, page.next);
       pending.push(...page.marks);
     }
     // A registration that has been renewed between two pages must be read again from its start.
     const state = page.state?.since === first.state?.since ? page.state : first.state;
-    if (state !== undefined) states.set(group, state);
+    if (state !== undefined) reached.set(group, state);
   }
-  await flush();
-  return states;
+  yield* flush();
 }
 
 /**
