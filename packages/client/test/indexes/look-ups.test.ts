@@ -133,6 +133,22 @@ describe.each([1, 4] as const)('with %i partitions', (partitions) => {
     await eventually(() => expect(warnings).toEqual([expect.stringContaining('broken')]));
   });
 
+  it('pass over an invalid record that has entries, unless the bucket asks for the error', async () => {
+    const warnings = warningsWith('KVORUM_INDEX_INVALID_RECORD');
+    const { client, name, users, email, team } = await setUp();
+    for (const key of ['ada', 'ben', 'cy']) await users.put(key, { email: key, team: 'x' });
+    await client.put(`${name}/ben`, 'no JSON');
+    expect(await keysOf(team.getAll('x'))).toEqual(['ada', 'cy']);
+    expect(warnings).toEqual([expect.stringMatching(/"team".*\/ben".*replace or delete/)]);
+    expect(await keysOf(email.scan({ from: 'b' }))).toEqual(['cy']);
+    expect(await team.page({ limit: 2 })).toMatchObject({ records: [{ key: 'ada' }, { key: 'cy' }] });
+    expect(await team.count()).toBe(2);
+    const invalid = { code: 'invalid-value', key: 'ben' };
+    await expect(email.get('ben')).rejects.toMatchObject(invalid);
+    const strict = client.bucket(name, { schema, indexes, onInvalid: 'throw' });
+    await expect(strict.index('team').getAll('x')).rejects.toMatchObject(invalid);
+  });
+
   it("find a plain writer's record in a transaction", async () => {
     const { client, users, plain } = await setUp();
     await plain.put('ada', { email: 'a' });

@@ -40,7 +40,7 @@ export class BucketFormat<Output> {
   readonly prefix: string;
   /** The expiry of a write whose options specify none. */
   readonly expiry: Expiry;
-  readonly onInvalid: NonNullable<BucketOptions['onInvalid']>;
+  readonly onInvalid: BucketOptions['onInvalid'];
   readonly #codec: Codec<unknown>;
   readonly #schema: StandardSchema<unknown, Output> | undefined;
   /** The fields with a default that the schema is known to read from its input. */
@@ -50,7 +50,7 @@ export class BucketFormat<Output> {
     const {
       codec = json(),
       schema,
-      onInvalid = 'throw',
+      onInvalid,
       ttlMs,
       ttl,
     } = checkOptions<typeof options & { ttl?: unknown }>(options);
@@ -63,7 +63,7 @@ export class BucketFormat<Output> {
       (schema?.['~standard']?.version !== 1 || typeof schema['~standard'].validate !== 'function')
     )
       throw badArgument('schema must implement Standard Schema version 1, as those of Zod and Valibot do', schema);
-    if (onInvalid !== 'throw' && onInvalid !== 'skip' && typeof onInvalid !== 'function')
+    if (onInvalid !== undefined && onInvalid !== 'throw' && onInvalid !== 'skip' && typeof onInvalid !== 'function')
       throw badArgument('onInvalid must be "throw", "skip" or a function', onInvalid);
     this.name = name;
     this.prefix = `${scope.prefix}${name}/`;
@@ -87,6 +87,11 @@ export class BucketFormat<Output> {
 
   shortKey(fullKey: string): string {
     return fullKey.slice(this.prefix.length);
+  }
+
+  /** Whether the application has chosen to pass over invalid values. */
+  get skipsInvalid(): boolean {
+    return this.onInvalid === 'skip' || typeof this.onInvalid === 'function';
   }
 
   get hasSchema(): boolean {
@@ -173,7 +178,7 @@ export class BucketFormat<Output> {
 
   /** Throws the error of a value that a scan has met, unless the bucket skips such values. */
   skip(error: InvalidValueError): void {
-    if (this.onInvalid === 'throw') throw error;
+    if (!this.skipsInvalid) throw error;
     this.report(error);
   }
 

@@ -40,7 +40,7 @@ export interface BucketOptions<Value = unknown> {
    * What `scan` does with an invalid stored value: `throw` (default) ends the scan, `skip` omits the key, and a
    * function is called with the error before the key is omitted. Watches, mirrors and `history` always continue, and
    * call the function too. Reads of single keys always reject, so that an invalid value is never mistaken for an absent
-   * one.
+   * one. Without this option, the scans of an index omit an invalid record and emit a warning.
    */
   readonly onInvalid?: 'throw' | 'skip' | ((error: InvalidValueError) => void) | undefined;
 }

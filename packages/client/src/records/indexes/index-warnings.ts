@@ -17,8 +17,11 @@ export function warnOfDuplicate(context: ClientContext, index: StoredIndex, key:
 }
 
 export function warnOfInvalidRecord(context: ClientContext, index: StoredIndex, error: InvalidValueError): void {
-  if (index.format.onInvalid !== 'throw') return;
-  warnOnce(context, index, 'KVORUM_INDEX_INVALID_RECORD', () => `${index.title} omits a record: ${error.message}`);
+  if (index.format.skipsInvalid) return;
+  warnOnce(context, index, 'KVORUM_INDEX_INVALID_RECORD', () => {
+    const remedy = 'replace or delete the record, and call reindex() to find further ones';
+    return `${index.title} omits a record: ${error.message}; ${remedy}`;
+  });
 }
 
 export function warnOfChangedFunction(context: ClientContext, index: StoredIndex, key: string): void {

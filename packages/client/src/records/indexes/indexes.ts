@@ -118,10 +118,10 @@ export interface BucketIndex<Output, Key = IndexValue> {
   getAll(value: Key, options?: IndexPageOptions): Promise<IndexResult<Output>[]>;
   /**
    * Iterates over records in the order of their indexed values, and then of their keys. It returns no record twice.
-   * Without `snapshot`, it may miss a record whose indexed value changes meanwhile.
+   * Without `snapshot`, it may miss a record whose indexed value changes meanwhile. It omits an invalid record, with a
+   * warning unless the bucket has the option `onInvalid`.
    *
-   * @throws An {@link InvalidValueError} from the iterator at the first invalid record, unless the bucket's `onInvalid`
-   *   is `skip` or a function.
+   * @throws An {@link InvalidValueError} at an invalid record, if the bucket's `onInvalid` is `throw`.
    */
   scan(options?: IndexScanOptions<Key>): AsyncIterableIterator<IndexResult<Output>>;
   /**
