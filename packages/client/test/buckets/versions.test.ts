@@ -89,6 +89,30 @@ it('follows array elements, and gives a new element nothing of an old one', asyn
   expect(await raw()).toEqual({ items: [b, a] });
 });
 
+it('pairs a changed copy by its id, or else by the order and a description of its own', async () => {
+  const Line = z.object({ id: z.number(), unit: z.string(), amount: z.number(), at: z.object({ x: z.number() }) });
+  const schema = z.array(Line.partial());
+  const double = (line) => ({ ...line, amount: 2 * line.amount });
+  const inUnits = (...units) => units.map((unit, at) => ({ unit, amount: 10 + at }));
+  const withIds = inUnits('kg', 'kg').map((line, id) => ({ ...line, id }));
+  const points = [{ at: { x: 1 } }, { at: { x: 2 } }];
+  for (const [lines, change, notes] of [
+    [withIds, (old) => old.map((line) => ({ ...line, unit: 'g' })).reverse(), [1, 0]],
+    [inUnits('kg', 'm'), (old) => [...old.map(double), { unit: 's' }], [0, 1, undefined]],
+    [inUnits('kg', 'm'), (old) => old.slice(1).map(double), [1]],
+    [inUnits('kg', 'm'), (old) => [old[1], { unit: 'kg', amount: 5 }], [1, undefined]],
+    [inUnits('kg', 'kg'), (old) => [old[0], { unit: 'kg', amount: 5 }], [0, undefined]],
+    [inUnits('kg', 'kg'), (old) => old.map(double).reverse(), [undefined, undefined]],
+    [points, (old) => structuredClone(old).reverse(), [1, 0]],
+    [points.map((point) => ({ ...point, unit: 'm' })), (old) => structuredClone(old).reverse(), [1, 0]],
+  ]) {
+    const stored = lines.map((line, note) => ({ ...line, note }));
+    const { bucket, raw } = await recordOf({ schema }, stored);
+    await bucket.update('k', change);
+    expect((await raw()).map(({ note }) => note)).toEqual(notes);
+  }
+});
+
 it('gives a nested object with another id nothing of the one that it replaces', async () => {
   const Person = z.object({ id: z.number() });
   const stored = { id: 1, isOpen: true, owner: { id: 1, phone: '1' }, deputy: { id: 2, phone: '2' } };
