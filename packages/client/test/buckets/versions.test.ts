@@ -193,10 +193,17 @@ it('stores neither a computed property nor a default that is no valid input', as
         .transform((text) => `/${text}`)
         .default(randomUUID),
     })
-    .transform((user) => ({ ...user, greeting: `Hello, ${user.name}` }));
+    .transform((user) => ({ ...user, greeting: `Hello, ${user.name}`, url: `/users/${user.id}` }));
   const { bucket, raw } = await recordOf({ schema });
   await bucket.put('k', { name: 'Ada' });
   expect(Object.keys(await raw())).toEqual(['name', 'id']);
+});
+
+it('stores a default date as the number that the schema makes it from', async () => {
+  const at = z.number().default(Date.now);
+  const { bucket, raw } = await recordOf({ schema: z.object({ at: at.transform((ms) => new Date(ms)) }) });
+  await bucket.put('k', {});
+  expect(await raw()).toEqual({ at: expect.any(Number) });
 });
 
 it('recognizes the repeat of a write whose defaults are random', async () => {

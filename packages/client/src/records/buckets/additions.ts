@@ -64,15 +64,13 @@ export function fieldOf({ parent, name }: Addition): string {
   return `${parent.length} ${name}`;
 }
 
-/**
- * Returns `bytes` with each field that leaves the schema's output at `output`. `otherForm` gives a field a second try.
- */
+/** Returns `bytes` with each field that leaves the schema's output at `output`, in the first form that does. */
 export function* withHarmless(
   forms: ValueForms,
   bytes: Uint8Array,
   output: unknown,
   fields: readonly Addition[][],
-  otherForm?: (field: Addition[]) => Addition[] | undefined,
+  formsOf = (field: Addition[]): Addition[][] => [field],
 ): Validating<Uint8Array> {
   const attempt = (accepted: Uint8Array, additions: readonly Addition[]) =>
     tryAdditions(forms, { bytes, output }, accepted, additions);
@@ -80,8 +78,9 @@ export function* withHarmless(
   if (whole !== undefined) return whole;
   let accepted = bytes;
   for (const field of fields) {
-    const other = otherForm?.(field);
-    accepted = (yield* attempt(accepted, field)) ?? (other && (yield* attempt(accepted, other))) ?? accepted;
+    let extended: Uint8Array | undefined;
+    for (const form of formsOf(field)) extended ??= yield* attempt(accepted, form);
+    accepted = extended ?? accepted;
   }
   return accepted;
 }

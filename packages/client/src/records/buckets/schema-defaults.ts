@@ -40,17 +40,18 @@ export interface Validated {
  */
 export function* withDefaults(
   forms: ValueForms,
-  { bytes, output, filled }: Validated,
+  validated: Validated,
   inputs: Set<string>,
 ): Validating<Uint8Array> {
+  const { bytes, output, filled } = validated;
   const defaults: Addition[][] = [];
   for (const field of byField(filled)) {
     const sample = field[0] as Required<Addition>;
-    if (!inputs.has(fieldOf(sample)) && !(yield* isInput(forms, bytes, output, sample))) continue;
+    if (!inputs.has(fieldOf(sample)) && !(yield* isInput(forms, validated, sample))) continue;
     if (inputs.size < REMEMBERED_INPUTS_MAX) inputs.add(fieldOf(sample));
     defaults.push(field);
   }
-  return yield* withHarmless(forms, bytes, output, defaults, withDatesAsText);
+  return yield* withHarmless(forms, bytes, output, defaults, inputFormsOf);
 }
 
 /** Returns the paths, as text, at which the schema's output for a value differs from one read to the next. */
@@ -64,14 +65,18 @@ export async function varyingPaths(forms: ValueForms, bytes: Uint8Array): Promis
 /** Whether the schema reads a property. A property that a transform computes or renames ignores the input's value. */
 function* isInput(
   forms: ValueForms,
-  bytes: Uint8Array,
-  output: unknown,
-  filled: Required<Addition>,
+  { bytes, output, filled }: Validated,
+  property: Required<Addition>,
 ): Validating<boolean> {
+  const path = pathText(property.outputPath);
+  const probe = { ...property, value: otherThan(property.value) };
   try {
-    const probed = yield forms.validate(decodeWith(forms, bytes, [{ ...filled, value: otherThan(filled.value) }]));
-    const path = pathText(filled.outputPath);
-    return differences(output, probed.value).some(({ at }) => at.startsWith(path));
+    // A property that is computed from a random default stays the same only if the input has that default.
+    for (const others of [[], filled]) {
+      const probed = yield forms.validate(decodeWith(forms, bytes, [...others, probe]));
+      if (!differences(output, probed.value).some(({ at }) => at.startsWith(path))) return false;
+    }
+    return true;
   } catch {
     return true;
   }
@@ -83,8 +88,10 @@ function otherThan(value: unknown): unknown {
   return value === 'a' ? 'b' : 'a';
 }
 
-/** `json()` refuses a date, but a schema that coerces dates reads their text. */
-function withDatesAsText(field: Addition[]): Addition[] | undefined {
-  if (!field.every(({ value }) => types.isDate(value))) return undefined;
-  return field.map((addition) => ({ ...addition, value: (addition.value as Date).toJSON() }));
+/** `json()` refuses a date, but a schema may make it from a text or a number. */
+function inputFormsOf(field: Addition[]): Addition[][] {
+  if (!field.every(({ value }) => types.isDate(value))) return [field];
+  const converted = (convert: (date: Date) => unknown) =>
+    field.map((addition) => ({ ...addition, value: convert(addition.value as Date) }));
+  return [field, converted((date) => date.toJSON()), converted((date) => date.getTime())];
 }
