@@ -14,7 +14,7 @@ import type { Bucket, BucketEntry, BucketOptions } from './buckets.ts';
 import type { Codec } from './codecs.ts';
 import { json } from './codecs.ts';
 import { InvalidValueError } from './invalid-value-error.ts';
-import { filledIn, withDefaults } from './schema-defaults.ts';
+import { filledIn, mayHaveFilledIn, withDefaults } from './schema-defaults.ts';
 import type { SchemaResult, StandardSchema } from './standard-schema.ts';
 import type { StrippedProperties } from './stripped-properties.ts';
 import { withStripped } from './stripped-properties.ts';
@@ -47,13 +47,7 @@ export class BucketFormat<Output> {
   readonly #inputFields = new Set<string>();
 
   constructor(name: string, options: FormatOptions<Output>, scope: KeyScope) {
-    const {
-      codec = json(),
-      schema,
-      onInvalid,
-      ttlMs,
-      ttl,
-    } = checkOptions<typeof options & { ttl?: unknown }>(options);
+    const { codec = json(), schema, onInvalid, ttlMs, ttl } = checkOptions<typeof options & { ttl?: unknown }>(options);
     if (typeof name !== 'string' || name === '' || name.endsWith('/'))
       throw badArgument('the name of a bucket must be a non-empty string that does not end with "/"', name);
     if (typeof codec?.encode !== 'function' || typeof codec.decode !== 'function')
@@ -107,8 +101,10 @@ export class BucketFormat<Output> {
     const checked = this.#validate(key, value);
     if (checked instanceof Promise) checked.catch(() => undefined);
     const given = this.encode(key, value);
-    if (!this.hasSchema) return { given, stored: given };
-    const stored = runValidating(this.#complete(key, value, given, checked, stripped?.missingFrom(value) ?? []));
+    const missing = stripped?.missingFrom(value) ?? [];
+    const mayLackDefaults = checked instanceof Promise || mayHaveFilledIn(value, checked.value);
+    if (!this.hasSchema || (!mayLackDefaults && missing.length === 0)) return { given, stored: given };
+    const stored = runValidating(this.#complete(key, value, given, checked, missing));
     if (stored instanceof Promise) stored.catch(() => undefined);
     return { given, stored };
   }

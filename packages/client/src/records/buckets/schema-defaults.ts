@@ -6,15 +6,19 @@ import { delay } from '../../adapters/system-clock.ts';
 import type { Addition, Validating, ValueForms } from './additions.ts';
 import { byField, decodeWith, fieldOf, outputOf, runValidating, withHarmless } from './additions.ts';
 import { pairWithOutput } from './element-pairs.ts';
+import type { Container } from './value-walk.ts';
 import { differences, memberOf, pathText, walkTogether } from './value-walk.ts';
 
 /** A timer of this length ends in a later millisecond of the wall clock. */
 const CLOCK_TICK_MS = 2;
 const REMEMBERED_INPUTS_MAX = 256;
+/** A value that is nested deeper may have a cycle. */
+const QUICK_DEPTH_MAX = 32;
 
 /** Lists the properties that a schema's output has and its input lacks: defaults, and what a transform computes. */
 export function filledIn(input: unknown, output: unknown): Required<Addition>[] {
   const found: Required<Addition>[] = [];
+  if (!mayHaveFilledIn(input, output)) return found;
   walkTogether(input, output, {
     pair: pairWithOutput,
     visit(given, result, parent, outputParent) {
@@ -25,6 +29,23 @@ export function filledIn(input: unknown, output: unknown): Required<Addition>[] 
     },
   });
   return found;
+}
+
+/** False only if `filledIn` finds nothing. It runs for every read and write, so it allocates nothing. */
+export function mayHaveFilledIn(input: unknown, output: unknown, depth = 0): boolean {
+  if (input === output || !isObject(input) || !isObject(output) || ArrayBuffer.isView(output)) return false;
+  if (depth === QUICK_DEPTH_MAX) return true;
+  if (Array.isArray(output)) {
+    if (input['length'] !== output.length) return true;
+    for (let at = 0; at < output.length; at += 1) if (mayHaveFilledIn(input[at], output[at], depth + 1)) return true;
+    return false;
+  }
+  for (const name in output) {
+    if (input[name] === output[name]) continue;
+    if (!Object.hasOwn(input, name) || input[name] === undefined) return true;
+    if (mayHaveFilledIn(input[name], output[name], depth + 1)) return true;
+  }
+  return false;
 }
 
 /** An encoded input, the schema's output for it, and what the schema has filled in. */
@@ -40,17 +61,23 @@ export interface Validated {
  */
 export function* withDefaults(
   forms: ValueForms,
-  validated: Validated,
+  { bytes, output, filled }: Validated,
   inputs: Set<string>,
 ): Validating<Uint8Array> {
-  const { bytes, output, filled } = validated;
-  const defaults: Addition[][] = [];
-  for (const field of byField(filled)) {
-    const sample = field[0] as Required<Addition>;
-    if (!inputs.has(fieldOf(sample)) && !(yield* isInput(forms, validated, sample))) continue;
-    if (inputs.size < REMEMBERED_INPUTS_MAX) inputs.add(fieldOf(sample));
-    defaults.push(field);
+  function* inputsAmong(fields: readonly Addition[][], probed: Uint8Array): Validating<Addition[][]> {
+    const found: Addition[][] = [];
+    for (const field of fields) {
+      const sample = field[0] as Required<Addition>;
+      if (inputs.has(fieldOf(sample)) || (yield* isInput(forms, probed, output, sample))) found.push(field);
+    }
+    return found;
   }
+  const candidates = yield* inputsAmong(byField(filled), bytes);
+  const completed = yield* withHarmless(forms, bytes, output, candidates, inputFormsOf);
+  // A property that is computed from a random default seems to be an input until that default is stored.
+  const defaults = yield* inputsAmong(candidates, completed);
+  for (const [sample] of defaults) if (inputs.size < REMEMBERED_INPUTS_MAX) inputs.add(fieldOf(sample as Addition));
+  if (defaults.length === candidates.length) return completed;
   return yield* withHarmless(forms, bytes, output, defaults, inputFormsOf);
 }
 
@@ -65,21 +92,21 @@ export async function varyingPaths(forms: ValueForms, bytes: Uint8Array): Promis
 /** Whether the schema reads a property. A property that a transform computes or renames ignores the input's value. */
 function* isInput(
   forms: ValueForms,
-  { bytes, output, filled }: Validated,
-  property: Required<Addition>,
+  bytes: Uint8Array,
+  output: unknown,
+  filled: Required<Addition>,
 ): Validating<boolean> {
-  const path = pathText(property.outputPath);
-  const probe = { ...property, value: otherThan(property.value) };
   try {
-    // A property that is computed from a random default stays the same only if the input has that default.
-    for (const others of [[], filled]) {
-      const probed = yield forms.validate(decodeWith(forms, bytes, [...others, probe]));
-      if (!differences(output, probed.value).some(({ at }) => at.startsWith(path))) return false;
-    }
-    return true;
+    const probed = yield forms.validate(decodeWith(forms, bytes, [{ ...filled, value: otherThan(filled.value) }]));
+    const path = pathText(filled.outputPath);
+    return differences(output, probed.value).some(({ at }) => at.startsWith(path));
   } catch {
     return true;
   }
+}
+
+function isObject(value: unknown): value is Container {
+  return typeof value === 'object' && value !== null;
 }
 
 function otherThan(value: unknown): unknown {
