@@ -1,4 +1,5 @@
 /** Writes through a bucket cover its indexes, respect the unique values of unaware writers, and need few requests. */
+import { groupOfKey } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
 import { describe, expect, it, vi } from 'vitest';
 import type { Client } from '../../src/index.ts';
@@ -159,6 +160,36 @@ describe('a bucket in several partitions', () => {
     // The gets read the two markers and the unique entry, and not the record.
     expect(requests.sort()).toEqual(['atomic', 'get', 'get', 'get', 'index-entry', ...Array(4).fill('index-marks')]);
     await expect(users.create('first', user('a'))).rejects.toMatchObject(refusal('already-exists'));
+  });
+
+  it('refuses a value whose holder is repaired, and loses its entry again, during the settling', async () => {
+    const users = client.bucket('raced', { indexes: { email: indexes.email } });
+    await users.put('first', {});
+    const entry = 'raced#index#uemail,sa,';
+    const groupOf = (key: string) => groupOfKey(client.context().core.layout, Buffer.from(key));
+    const holder = ['a', 'b', 'c', 'd'].find((key) => groupOf(`raced/${key}`) !== groupOf(entry))!;
+    await client.bucket('raced').put(holder, user('a'));
+
+    await using claimant = await cluster.connect();
+    const context = claimant.context();
+    const submit = context.submit.bind(context);
+    const early: Promise<unknown>[] = [];
+    let race: Promise<unknown> | undefined;
+    const repairAndDestroy = async () => {
+      // The entry's group answers for the entry and for its marks before the holder's group does.
+      await expect.poll(() => early.length).toBe(2);
+      await Promise.all(early);
+      await users.touch(holder, HOUR_MS);
+      expect((await client.delete(entry)).existed).toBe(true);
+    };
+    context.submit = async (operation, options, level, group) => {
+      if (operation.type === 'index-marks' && group === groupOf(`raced/${holder}`)) await (race ??= repairAndDestroy());
+      const reply = submit(operation, options, level, group);
+      if (operation.type.startsWith('index-') && group === groupOf(entry)) early.push(reply);
+      return reply;
+    };
+    const claim = claimant.bucket('raced', { indexes: { email: indexes.email } }).create('ben', user('a'));
+    await expect(claim).rejects.toMatchObject(taken('ben', holder));
   });
 
   it('is cleared of the entries that an unaware writer has put', async () => {

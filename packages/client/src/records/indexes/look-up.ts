@@ -68,6 +68,8 @@ export class LookUp<Output> {
   #states: States;
   #candidates: Candidate[] = [];
   #hasCaughtUp = false;
+  /** Whether a group has had a mark that the client had not settled when the call began. */
+  #hasMetNewMarks = false;
 
   /** The caller must close the look-up. */
   static async open<Output>(
@@ -163,6 +165,23 @@ export class LookUp<Output> {
     return wasBuilt && isSettled;
   }
 
+  /**
+   * Like `catchUp`, but settles during the first reads, and does not check that the index is built. Only marks from
+   * before the call leave those reads valid: a newer one may have been repaired between them and the settling.
+   */
+  async catchUpDuring(reads: Promise<unknown>): Promise<boolean> {
+    await Promise.all([reads, this.#settle()]);
+    for (const [group, state] of this.#states) this.#noteState(group, state);
+    if (!this.#known.isEmpty) this.#add(await this.#known.candidates(this.index, this.#wants));
+    this.#hasCaughtUp = true;
+    return !this.#hasMetNewMarks;
+  }
+
+  /** Whether the settling has found a verified registration in every group. */
+  get isVerified(): boolean {
+    return this.groups.every((group) => this.#states.get(group)?.isVerified);
+  }
+
   /** Returns the candidates that have been found since the last call. A record may be among them twice. */
   takeCandidates(): Candidate[] {
     return this.#candidates.splice(0);
@@ -218,7 +237,12 @@ export class LookUp<Output> {
     const isRenewed = state !== undefined && after > lastMarkRead(this.#states.get(group), state);
     const report = { state, marks: isRenewed ? undefined : marks };
     this.#reports.set(group, report);
+    if (state !== undefined) this.#noteState(group, state);
     return report;
+  }
+
+  #noteState(group: GroupId, state: IndexState): void {
+    this.#hasMetNewMarks ||= state.newestMark > lastMarkRead(this.#known.stateOf(group), state);
   }
 
   #isSettled(group: GroupId, { state, marks }: Report): boolean {

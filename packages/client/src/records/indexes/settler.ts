@@ -13,14 +13,12 @@
  *    finds its entry missing, and together with any newer record that wants its entry.
  */
 import type { GroupId, KvorumError } from '@kvorum/common';
-import { groupsOfPrefix } from '@kvorum/common';
 import type { IndexState } from '@kvorum/common/internal';
 import { deadlineMissed } from '../../core/steps/errors.ts';
 import { setDeadline, waiting } from '../../core/steps/steps.ts';
 import { toPromise } from '../../calls/boundary/bridge.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
-import { keyBytes } from '../../calls/options/arguments.ts';
 import { IndexMemory } from './index-memory.ts';
 import { KeySource } from './key-source.ts';
 import type { Candidate, MarkedRecord, States, Wants } from './unsettled-records.ts';
@@ -35,8 +33,6 @@ const CLIENT_BYTES_MAX = 64 * 1024 * 1024;
 const START_OVER_MS = 60_000;
 
 export interface Settlement {
-  /** Whether the index has a verified registration in every group. */
-  readonly isVerified: boolean;
   readonly states: States;
   /** All records at wanted positions that were marked in `states`, unless their entries have been repaired. */
   readonly candidates: Candidate[];
@@ -167,10 +163,7 @@ export class Settler {
     const { bytes } = this.#known;
     this.#known = hasForgotten ? Settled.NOTHING : this.#draft.advancedTo(states);
     if (this.#known.bytes > bytes) settlers.trim(context, ({ known }) => known.bytes, CLIENT_BYTES_MAX);
-    const isVerified = groupsOfPrefix(source.layout, keyBytes(index.marker)).every(
-      (group) => states.get(group)?.isVerified,
-    );
-    for (const { finish, candidates } of this.#served) finish({ isVerified, states, candidates });
+    for (const { finish, candidates } of this.#served) finish({ states, candidates });
   }
 
   async #offer(candidatesFor: (waiter: Waiter) => Promise<Candidate[]>): Promise<void> {
