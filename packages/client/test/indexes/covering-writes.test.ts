@@ -157,8 +157,8 @@ describe('a bucket in several partitions', () => {
     const users = client.bucket('created', { indexes });
     await users.put('first', {});
     const requests = await requestsOf(client, () => users.create('ada', user('a')));
-    // The gets read the two markers and the unique entry, and not the record.
-    expect(requests.sort()).toEqual(['atomic', 'get', 'get', 'get', 'index-entry', ...Array(4).fill('index-marks')]);
+    // The get reads the unique entry, and not the record. The other index asks one partition for its state.
+    expect(requests.sort()).toEqual(['atomic', 'get', 'index-entry', ...Array(4 + 1).fill('index-marks')]);
     await expect(users.create('first', user('a'))).rejects.toMatchObject(refusal('already-exists'));
   });
 

@@ -102,6 +102,13 @@ describe('the migration of a built index', () => {
     await verified(client, users);
   });
 
+  it('follows a write that claims no unique value', async () => {
+    await unregistered('plain');
+    const users = client.bucket('plain', { schema, indexes: { team: indexes.team } });
+    await users.put('ben', { team: 'x' });
+    await verified(client, users);
+  });
+
   it('leaves duplicates and invalid records marked, and protects the others', async () => {
     await unregistered('flawed', { twin: { email: 'a' }, bad: { email: 1 }, ben: { email: 'b' } });
     const onInvalid = vi.fn();

@@ -4,12 +4,15 @@
  * In a built index, these are the marked records, and the holder of an entry whose expiry has not left its mark yet. In
  * any other index, the writer must scan the bucket.
  */
+import { groupOfKey } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
+import { keyBytes } from '../../calls/options/arguments.ts';
 import type { BucketIndexes } from './bucket-indexes.ts';
 import type { KeySource } from './key-source.ts';
 import { LookUp } from './look-up.ts';
 import { saysBuilt } from './markers.ts';
 import { migrate } from './migration.ts';
+import { readState } from './registration.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 /** Returns keys within the bucket. They prove nothing, so the caller reads their records. */
@@ -20,7 +23,10 @@ interface Search {
   readonly holders: ReadonlyMap<string, string[]>;
 }
 
-/** Prepares a write that adds these entries to an index. In an empty bucket, it marks the index as built. */
+/**
+ * Prepares a write that adds these entries to an index. In an empty bucket, it marks the index as built. If the index
+ * is built but not verified, it starts the migration.
+ */
 export async function prepareToAdd(
   source: KeySource,
   indexes: BucketIndexes,
@@ -29,15 +35,23 @@ export async function prepareToAdd(
 ): Promise<PossibleHolders> {
   const { context, layout, options } = source;
   const mustSettle = index.isUnique && entryKeys.size > 0 && supports(layout, 'indexes');
-  const [marker, settled] = await Promise.all([
-    source.get(index.marker),
-    mustSettle ? settle(source, index, entryKeys) : undefined,
-  ]);
-  if (saysBuilt(marker) && settled?.isVerified === false) for (const each of indexes.all) migrate(context, each);
+  const settled = mustSettle ? await settle(source, index, entryKeys) : undefined;
+  const inBuiltIndex: PossibleHolders = (entryKey) => settled?.holders.get(entryKey) ?? [];
+  // Only a built index is verified.
+  if (settled?.isVerified ?? (await isVerifiedAtMarker(source, index))) return inBuiltIndex;
+  if (saysBuilt(await source.get(index.marker))) {
+    for (const each of indexes.all) migrate(context, each);
+    return inBuiltIndex;
+  }
   const unbuilt = indexes.unbuilt(index);
-  if (saysBuilt(marker) || (await unbuilt.buildIfEmpty(options)))
-    return (entryKey) => settled?.holders.get(entryKey) ?? [];
-  return (entryKey) => unbuilt.findHolders(entryKey, options);
+  return (await unbuilt.buildIfEmpty(options)) ? inBuiltIndex : (entryKey) => unbuilt.findHolders(entryKey, options);
+}
+
+/** Asks one partition, because a write that claims nothing must not depend on all of them. */
+async function isVerifiedAtMarker(source: KeySource, index: StoredIndex): Promise<boolean> {
+  if (!supports(source.layout, 'indexes')) return false;
+  const state = await readState(source, index, groupOfKey(source.layout, keyBytes(index.marker)));
+  return state?.isVerified === true;
 }
 
 /** The entries are read like those of a look-up, because a record may pass from its mark to its entry and back. */
