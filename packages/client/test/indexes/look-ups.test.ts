@@ -212,6 +212,30 @@ describe.each([1, 4] as const)('with %i partitions', (partitions) => {
     expect((await requestsOf(() => team.count())).length).toBeLessThanOrEqual(partitions + reads);
   });
 
+  it('need no more requests in a transaction, whose commit still checks them', async () => {
+    const { client, users, plain } = await setUp();
+    await users.put('ada', { email: 'a' });
+    const get = (tx, value: string) => tx.in(users).index('email').get(value);
+    if (partitions === 1)
+      for (const value of ['a', 'b'])
+        expect(await requestsOf(() => client.transaction((tx) => get(tx, value)))).toEqual(['index-entry']);
+    for (const [value, interfere] of [
+      ['a', () => plain.put('ada', { email: 'a', team: 'x' })],
+      ['b', () => users.put('ben', { email: 'b' })],
+    ] as const) {
+      let onRead: () => void;
+      const interference = new Promise<void>((resolve) => (onRead = resolve)).then(interfere);
+      const attempts = client.transaction(async (tx) => {
+        await get(tx, value);
+        onRead();
+        await interference;
+        tx.put(`${users.name}-log`, value);
+        return tx.attempt;
+      });
+      expect(await attempts).toBeGreaterThan(1);
+    }
+  });
+
   it('warn of a changed function', async () => {
     const warnings = warningsWith('KVORUM_INDEX_FUNCTION_CHANGED');
     const { client, name, users, team } = await setUp();

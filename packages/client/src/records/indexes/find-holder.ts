@@ -4,7 +4,7 @@ import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions } from '../../calls/key-value.ts';
 import { badRequest } from '../../calls/options/arguments.ts';
-import type { Lead } from './look-up.ts';
+import type { Lead, OnRead } from './look-up.ts';
 import { LookUp } from './look-up.ts';
 import type { StoredIndex } from './stored-index.ts';
 
@@ -22,8 +22,9 @@ export async function findHolder<Output>(
   index: StoredIndex<Output>,
   entryKey: string,
   options: GetManyOptions,
+  onRead?: OnRead,
 ): Promise<Holder<Output>> {
-  const lookUp = await LookUp.open(context, index, (key) => key === entryKey, options);
+  const lookUp = await LookUp.open(context, index, (key) => key === entryKey, options, onRead);
   try {
     let named = await followEntry(lookUp, entryKey);
     if (isValid(named)) {

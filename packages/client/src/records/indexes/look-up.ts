@@ -9,7 +9,7 @@
  * State: the marks that the call has seen, and the candidates among their records. Invariant: after `catchUp`, each
  * record that has a wanted position throughout the call has its entry on the page of that position, or is a candidate.
  */
-import type { GroupId, PageEntry, ScanQuery } from '@kvorum/common';
+import type { GroupId, PageEntry, ScanQuery, Versioned } from '@kvorum/common';
 import { groupOfKey, groupsOfPrefix } from '@kvorum/common';
 import type {
   IndexEntriesQuery,
@@ -23,7 +23,7 @@ import { supports } from '@kvorum/common/internal';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { textDecoder } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
-import type { GetManyOptions } from '../../calls/key-value.ts';
+import type { GetManyOptions, ServedBy } from '../../calls/key-value.ts';
 import { checkLevel, keyBytes } from '../../calls/options/arguments.ts';
 import type { Answered } from '../../keys/reads/range-reads.ts';
 import type { GroupPage, Scanned } from '../../keys/reads/scan.ts';
@@ -54,6 +54,9 @@ interface Report {
   readonly marks: readonly IndexMark[] | undefined;
 }
 
+/** Receives each read of one entry, and of a record that has come with it. It must copy a value that it keeps. */
+export type OnRead = (key: string, found: Versioned | undefined, served: ServedBy) => void;
+
 export class LookUp<Output> {
   readonly index: StoredIndex<Output>;
   readonly source: KeySource;
@@ -63,6 +66,7 @@ export class LookUp<Output> {
   readonly #wants: Wants;
   readonly #settler: Settler;
   readonly #known: Settled;
+  readonly #onRead: OnRead | undefined;
   /** The latest report of each group. */
   readonly #reports = new Map<GroupId, Report>();
   #states: States;
@@ -77,13 +81,14 @@ export class LookUp<Output> {
     index: StoredIndex<Output>,
     wants: Wants,
     options: GetManyOptions,
+    onRead?: OnRead,
   ): Promise<LookUp<Output>> {
     // The settler forgets a repaired record, so what it knows must not be newer than the state that the call reads.
     const known = mayLagBehindClient(options) ? Settled.NOTHING : settlerOf(context, index).known;
-    return new LookUp(await KeySource.open(context, options), index, wants, known);
+    return new LookUp(await KeySource.open(context, options), index, wants, known, onRead);
   }
 
-  private constructor(source: KeySource, index: StoredIndex<Output>, wants: Wants, known: Settled) {
+  private constructor(source: KeySource, index: StoredIndex<Output>, wants: Wants, known: Settled, onRead?: OnRead) {
     this.index = index;
     this.source = source;
     this.#marker = keyBytes(index.marker);
@@ -91,6 +96,7 @@ export class LookUp<Output> {
     this.#wants = wants;
     this.#settler = settlerOf(source.context, index);
     this.#known = known;
+    this.#onRead = onRead;
     this.#states = known.states;
   }
 
@@ -101,12 +107,15 @@ export class LookUp<Output> {
     const group = groupOfKey(layout, key);
     if (!supports(layout, 'indexes')) {
       const { found, served } = await query(group, { type: 'get', key }, 'value');
+      this.#onRead?.(entryKey, found, served);
       return found && leadOf({ ...plainEntry({ key, ...found }), served });
     }
     const { entries, served } = await this.#read(group, (marksAfter) => {
       return { type: 'index-entry', key, marker: this.#marker, detail: 'records', marksAfter };
     });
-    return entries[0] && leadOf({ ...entries[0], served });
+    const [entry] = entries;
+    this.#onRead?.(entryKey, entry && { value: entry.holder, version: entry.version }, served);
+    return entry && leadOf({ ...entry, served });
   }
 
   /** Reads the entries that a scan of their keys would return. */
@@ -126,6 +135,7 @@ export class LookUp<Output> {
   /** Returns the record of a lead. It needs no request if the record has come with its entry. */
   async recordOf({ key, entry }: Lead): Promise<Found | undefined> {
     if (entry?.record === undefined) return this.source.get(this.index.format.fullKey(key));
+    this.#onRead?.(this.index.format.fullKey(key), entry.record, entry.served);
     return { value: new Uint8Array(entry.record.value), version: entry.record.version, served: entry.served };
   }
 

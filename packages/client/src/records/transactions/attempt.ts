@@ -23,6 +23,7 @@ import type { CheckedRead } from './entry-moves.ts';
 import { withEntries } from './entry-writes.ts';
 import type { IndexDefinitions } from '../indexes/indexes.ts';
 import type { KeySource } from '../indexes/key-source.ts';
+import type { OnRead } from '../indexes/look-up.ts';
 import type { StoredIndex } from '../indexes/stored-index.ts';
 import type { Bytes, ExpiryOptions } from '../../calls/key-value.ts';
 import { withText } from '../../calls/boundary/results.ts';
@@ -255,6 +256,8 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
         if (found !== undefined) this.#rounded.note(format, key, found);
         return found;
       },
+      // A later attempt may read from a cluster snapshot, or within a reservation.
+      onRead: this.attempt === 1 ? this.#takeOver : undefined,
       source: this.#scope.source,
     };
     return readByIndex(reader, index, value);
@@ -311,11 +314,18 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     if (indexes !== undefined) (this.#indexed ??= new IndexedRecords()).add(indexes, key);
   }
 
-  #fetchOnce(key: Uint8Array): Promise<KeyRead> {
+  readonly #takeOver: OnRead = (storedKey, stored, served) => {
+    const found = stored && { value: new Uint8Array(stored.value), version: stored.version };
+    const read = { key: keyBytes(storedKey), found, group: served.group, served };
+    void this.#fetchOnce(read.key, Promise.resolve(read));
+  };
+
+  /** `done` is a read of the key that saves the request. */
+  #fetchOnce(key: Uint8Array, done?: Promise<KeyRead>): Promise<KeyRead> {
     const name = bytesToMapKey(key);
     const fetch =
       this.#fetches.get(name) ??
-      this.#scope.read(key).then((read) => {
+      (done ?? this.#scope.read(key)).then((read) => {
         if (this.#phase !== 'failed' && this.#phase !== 'thrown') this.reads.push(read);
         return read;
       });

@@ -13,6 +13,7 @@ import { holderIn } from '../indexes/index-keys.ts';
 import { rangeOf } from '../indexes/index-range.ts';
 import type { IndexValue } from '../indexes/indexes.ts';
 import type { KeySource } from '../indexes/key-source.ts';
+import type { OnRead } from '../indexes/look-up.ts';
 import { scanIndex } from '../indexes/scan-index.ts';
 import type { StoredIndex } from '../indexes/stored-index.ts';
 
@@ -22,6 +23,8 @@ export interface IndexReader {
   readonly written: readonly string[];
   entry(entryKey: string): Promise<Versioned | undefined>;
   record(key: string): Promise<Versioned | undefined>;
+  /** Makes a look-up's read one of the transaction, which then needs no request of its own. */
+  readonly onRead: OnRead | undefined;
   /** Serves the reads that the commit need not check. */
   source(): Promise<KeySource>;
 }
@@ -32,10 +35,9 @@ export async function readByIndex<Output>(
   value: unknown,
 ): Promise<BucketEntry<Output> | undefined> {
   const entryKey = uniqueEntryKey(index, value, 'a transaction cannot read the range of a value');
-  const [entry, suggested] = await Promise.all([
-    reader.entry(entryKey),
-    reader.source().then(({ context, options }) => findHolder(context, index, entryKey, options)),
-  ]);
+  const { context, options } = await reader.source();
+  const suggested = await findHolder(context, index, entryKey, options, reader.onRead);
+  const entry = await reader.entry(entryKey);
   let invalid: InvalidValueError | undefined;
   const holderAmong = async (keys: readonly (string | undefined)[]): Promise<BucketEntry<Output> | undefined> => {
     const distinct = [...new Set(keys)].filter((key) => key !== undefined);
