@@ -85,7 +85,9 @@ export const onSteps: Footprint<Steps> = {
 export const onRange: Footprint<DeleteRangeCommand> = {
   locks: (_, { key, end }) => rangeLock({ start: key, end }, true),
   probe: ({ keys }, command, probe) =>
-    probe.read(() => firstKeysOf(keys, command).batch.forEach(({ key }) => keys.probe(key, false, probe))),
+    probe.read(() => {
+      for (const { key } of sampleOf(firstKeysOf(keys, command).batch, probe)) keys.probe(key, false, probe);
+    }),
 };
 
 /** The footprint of a command on a lease. Only a command that ends the lease needs its lock. */
@@ -133,9 +135,9 @@ export const onIntents: Footprint<FinishCommand> = {
   },
 };
 
-/** The first step, and those of the others that the probe takes. */
-function sampleOf<Step>(steps: readonly Step[], probe: ReadProbe): Step[] {
-  return steps.filter((_, at) => at === 0 || probe.takeSample());
+/** The first of a command's steps or keys, and those of the others that the probe takes. */
+function sampleOf<Item>(items: readonly Item[], probe: ReadProbe): Item[] {
+  return items.filter((_, at) => at === 0 || probe.takeSample());
 }
 
 /**
