@@ -1,6 +1,7 @@
 /** Implements a bucket: forwards each call to the client, with keys and values translated by its `BucketFormat`. */
 import type { Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import { isIndexKey } from '@kvorum/common/internal';
 import { badArgument, badRequest, checkLimit, checkOptions } from '../calls/options/arguments.ts';
 import type { Client } from './client.ts';
 import type { RevertOptions, RevertResult } from '../calls/history-calls.ts';
@@ -56,7 +57,6 @@ import { InvalidValueError } from '../records/buckets/invalid-value-error.ts';
 import { PAGE_OPTIONS, readPage } from '../records/buckets/read-page.ts';
 import { afterWrite } from '../calls/boundary/after-write.ts';
 import { BucketIndexes, indexNamed, registerIndexes } from '../records/indexes/bucket-indexes.ts';
-import { isNestedIndexKey } from '../records/indexes/index-keys.ts';
 import { indexReads } from '../records/indexes/index-reads.ts';
 import type { IndexedBucket, ReindexOptions, ReindexResult, UniqueBucketIndex } from '../records/indexes/indexes.ts';
 import { KeySource } from '../records/indexes/key-source.ts';
@@ -224,7 +224,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
       for await (const found of this.#client.scan({ ...range, cursor, limit: isOneScan ? undefined : left })) {
         cursor = found.key;
         const key = format.shortKey(found.keyText);
-        const isRecord = this.#indexed === undefined || !isNestedIndexKey(key);
+        const isRecord = this.#indexed === undefined || !isIndexKey(key);
         const entry = isRecord ? await format.entryOrError(key, found) : undefined;
         if (entry === undefined || entry instanceof InvalidValueError) {
           if (entry !== undefined) format.skip(entry);

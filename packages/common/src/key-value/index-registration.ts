@@ -100,7 +100,7 @@ export const indexRegisteredResult: ResultDefinition<IndexRegistered> = {
   read: (reader) => ({ type: 'index-registered', state: readIndexState(reader) }),
 };
 
-/** Whoever uses an index needs the rights to all of its entries and to all records of its bucket. */
+/** A request that names an index needs the rights to all of its entries and to all records of its bucket. */
 export function scopeOfIndex(marker: Uint8Array): Uint8Array[] {
   return [marker, bucketPrefixOf(marker) ?? marker];
 }

@@ -11,7 +11,6 @@ import { isHidden } from './hidden-keys.ts';
 
 const MARKER = /^([^]*)#index#[nu][^#,/]*,$/;
 const ENTRY = /#index#[nu][^#,/]*,[^#/]+$/;
-/** The end of a marker, an entry or a stamp. */
 const INDEX_KEY = /#index#(?:[nu][^,/]*,[^/]*|x[\da-f]{64}\.\d*)$/;
 const NUMBER_SIGN = 0x23;
 const SLASH = 0x2f;
@@ -32,7 +31,12 @@ export function isEntryOf(marker: Uint8Array, key: Uint8Array): boolean {
 /** Whether the key is a record of the bucket with this stored prefix. @internal */
 export function isRecordOf(prefix: Uint8Array, key: Uint8Array): boolean {
   if (!startsWith(key, prefix)) return false;
-  return !key.includes(NUMBER_SIGN, prefix.length) || !INDEX_KEY.test(bytesToMapKey(key.subarray(prefix.length)));
+  return !key.includes(NUMBER_SIGN, prefix.length) || !isIndexKey(bytesToMapKey(key.subarray(prefix.length)));
+}
+
+/** Whether the key is a marker, an entry or a stamp. Within a bucket, it belongs to a nested bucket. @internal */
+export function isIndexKey(key: string): boolean {
+  return INDEX_KEY.test(key);
 }
 
 /**

@@ -28,8 +28,6 @@ const MULTI_VALUED = '*';
 const STAMP = 'x';
 const NEVER_WRITTEN = 'y';
 const MARKER_BYTES_MAX = defaultLimits.keyBytesMax - SHORTENED_LENGTH_MAX;
-/** The end of a marker, an entry or a stamp. */
-const INDEX_KEY = /#index#(?:[nu][^,/]*,[^/]*|x[\da-f]{64}\.\d*)$/;
 
 /** The tries per group to find a key beside another. They all fail only if a tag in the bucket's name routes both. */
 const TRIES_PER_GROUP = 32;
@@ -81,11 +79,6 @@ export class IndexKeys {
 /** The key of the record that an entry names. */
 export function holderIn(entry: Versioned): string {
   return textDecoder.decode(entry.value);
-}
-
-/** Whether a key within a bucket belongs to the indexes of a nested bucket, and so is no record. */
-export function isNestedIndexKey(key: string): boolean {
-  return INDEX_KEY.test(key);
 }
 
 /** Appends the first number that routes the key to the group of `neighbour`, so that it adds no group to a commit. */

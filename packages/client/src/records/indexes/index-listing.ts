@@ -2,7 +2,7 @@
  * How listings for people fold the keys of indexes, which index-keys.ts describes. Stateless.
  */
 import { bytesToMapKey, encodeUtf8 } from '@kvorum/common';
-import { isNestedIndexKey } from './index-keys.ts';
+import { isIndexKey } from '@kvorum/common/internal';
 
 const ROOT_END = '#index#';
 const MARKER_END = ',';
@@ -21,7 +21,7 @@ export function indexSeparatorAfter(prefix: Uint8Array): Uint8Array {
 /** Returns the prefix of all index keys of a bucket, if `key` is one of them. */
 export function indexRootOf(key: Uint8Array): Uint8Array | undefined {
   const text = bytesToMapKey(key);
-  return isNestedIndexKey(text) ? key.subarray(0, text.lastIndexOf(ROOT_END) + ROOT_END.length) : undefined;
+  return isIndexKey(text) ? key.subarray(0, text.lastIndexOf(ROOT_END) + ROOT_END.length) : undefined;
 }
 
 /** Whether a prefix or a bound of a range asks for the keys of an index. */

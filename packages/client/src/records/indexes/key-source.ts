@@ -1,6 +1,7 @@
 /** Reads the stored keys of a bucket and its indexes, all at one level or all from one cluster snapshot. */
 import type { KeyLifetime, Layout, ScanDetail, Versioned } from '@kvorum/common';
 import { groupsOfPrefix } from '@kvorum/common';
+import { isIndexKey } from '@kvorum/common/internal';
 import type { BucketFormat } from '../buckets/bucket-format.ts';
 import { storedResult, textDecoder, unexpected } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
@@ -9,7 +10,6 @@ import { keyBytes, keyRange } from '../../calls/options/arguments.ts';
 import type { Source } from '../../keys/reads/range-reads.ts';
 import { sourceOf } from '../../keys/reads/range-reads.ts';
 import { countWithTtls, scanGroups } from '../../keys/reads/scan.ts';
-import { isNestedIndexKey } from './index-keys.ts';
 
 export interface Found extends Versioned {
   readonly served: ServedBy;
@@ -82,7 +82,7 @@ export class KeySource {
     likelyKeys?: number,
   ): AsyncGenerator<ScannedKey, void, undefined> {
     for await (const stored of this.scan({ prefix: format.prefix, likelyKeys }, detail))
-      if (!isNestedIndexKey(format.shortKey(stored.key))) yield stored;
+      if (!isIndexKey(format.shortKey(stored.key))) yield stored;
   }
 
   /** False if no key with this prefix has a TTL or a lease. */
