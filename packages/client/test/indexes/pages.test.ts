@@ -49,6 +49,12 @@ describe('pages and counts', () => {
       await expect(call).rejects.toMatchObject(refusal('bad-request'));
   });
 
+  it('of a bucket go on after a key that is only its prefix', async () => {
+    const users = newBucket({});
+    for (const key of ['', 'a']) await client.put(`${users.name}/${key}`, '{}');
+    expect(await pagesOf(users, { limit: 1 })).toEqual([[''], ['a']]);
+  });
+
   it('of a bucket follow its keys', async () => {
     const users = newBucket({});
     for (const key of ['a', 'b1', 'b2', 'b3']) await users.put(key, {});

@@ -69,7 +69,7 @@ function unseal(key: Uint8Array, cursor: unknown, title: string): string {
   const isShort = typeof cursor === 'string' && cursor.length <= CURSOR_LENGTH_MAX;
   const bytes = Buffer.from(isShort ? cursor : '', 'base64url');
   // The decoder skips what is not base64url.
-  if (bytes.length <= NONCE_BYTES + TAG_BYTES || bytes.toString('base64url') !== cursor)
+  if (bytes.length < NONCE_BYTES + TAG_BYTES || bytes.toString('base64url') !== cursor)
     throw badCursor(title, 'it is not the cursor of a page');
   const decipher = createDecipheriv(CIPHER, key, bytes.subarray(0, NONCE_BYTES));
   decipher.setAuthTag(bytes.subarray(NONCE_BYTES, NONCE_BYTES + TAG_BYTES));

@@ -1,4 +1,5 @@
 /** Reads the stored keys of a bucket and its indexes, all at one level or all from one cluster snapshot. */
+import { isUtf8 } from 'node:buffer';
 import type { KeyLifetime, Layout, ScanDetail, Versioned } from '@kvorum/common';
 import { groupsOfPrefix } from '@kvorum/common';
 import { isIndexKey } from '@kvorum/common/internal';
@@ -61,7 +62,7 @@ export class KeySource {
     return this.#source.query;
   }
 
-  /** With the detail `keys`, the values are empty. */
+  /** Omits the keys that are not text, which no bucket can name. With the detail `keys`, the values are empty. */
   async *scan(wanted: TextRange, detail: ScanDetail = 'values'): AsyncGenerator<ScannedKey, void, undefined> {
     const { reverse = false, likelyKeys, prefix = '' } = wanted;
     const groups = groupsOfPrefix(this.layout, Buffer.from(prefix));
@@ -72,17 +73,17 @@ export class KeySource {
       detail,
     );
     for await (const { key, version, value = NO_VALUE } of entries)
-      yield { key: textDecoder.decode(key), version, value: new Uint8Array(value) };
+      if (isUtf8(key)) yield { key: textDecoder.decode(key), version, value: new Uint8Array(value) };
   }
 
-  /** Scans a bucket's records. */
+  /** Scans a bucket's records. The bucket's prefix alone is no record's key. */
   async *records(
     format: BucketFormat<unknown>,
     detail: ScanDetail = 'values',
     likelyKeys?: number,
   ): AsyncGenerator<ScannedKey, void, undefined> {
     for await (const stored of this.scan({ prefix: format.prefix, likelyKeys }, detail))
-      if (!isIndexKey(format.shortKey(stored.key))) yield stored;
+      if (stored.key !== format.prefix && !isIndexKey(format.shortKey(stored.key))) yield stored;
   }
 
   /** False if no key with this prefix has a TTL or a lease. */

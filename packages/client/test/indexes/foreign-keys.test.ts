@@ -1,0 +1,19 @@
+/** Keys that a plain writer can store, but that no bucket would. */
+import { expect, it } from 'vitest';
+import { sharedCluster } from '../shared-cluster.ts';
+import { entriesOf, indexes, keysOf } from './support.ts';
+
+const { client } = await sharedCluster();
+
+it.each([
+  ['empty', Buffer.of()],
+  ['binary', Buffer.alloc(500, 0xff)],
+])('builds an index beside a record whose key is %s', async (name, key) => {
+  await client.put(Buffer.concat([Buffer.from(`${name}/`), key]), '{"email":"a"}');
+  await client.bucket(name).put('ben', { email: 'b' });
+  const users = client.bucket(name, { indexes });
+  expect(await users.reindex()).toMatchObject({ records: 1, written: 1 });
+  await users.put('ada', { email: 'a' });
+  expect(await keysOf(users.index('email').scan())).toEqual(['ada', 'ben']);
+  expect(await entriesOf(client, name)).toHaveLength(2);
+});
