@@ -77,6 +77,16 @@ describe('an index with several values per record', () => {
     expect(await posts.count()).toBe(0);
   });
 
+  it('names the entries if they make a transaction too large', async () => {
+    const posts = newBucket();
+    const tags = numbered(200, 'x'.repeat(500));
+    const writing = client.transaction((tx) => {
+      for (const key of numbered(12)) tx.in(posts).put(key, { tags });
+    });
+    const error = refusal('too-large', /the limit is \d+.*entries of indexes, so write fewer records/);
+    await expect(writing).rejects.toMatchObject({ ...error, reason: 'request-size' });
+  });
+
   it('refuses a declaration with both key and keys', async () => {
     const declare = () => client.bucket('both', { indexes: { tag: { key: () => 1, keys: () => [1] } } });
     await expect(outcomeOf(declare)).rejects.toMatchObject(refusal('bad-request', /keys takes the place of key/));

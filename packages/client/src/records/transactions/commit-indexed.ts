@@ -20,12 +20,11 @@ import type { CallOptions, GuardOptions, ServedBy } from '../../calls/key-value.
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
 import type { Commit, Verdict } from '../../keys/writes/commit.ts';
-import { commit } from '../../keys/writes/commit.ts';
 import { digestOf, idempotencyOf } from '../../keys/writes/idempotency-key.ts';
 import type { Attempt } from './attempt.ts';
 import type { DirectPuts } from './direct-puts.ts';
 import type { IndexedRecord, IndexedRecords } from './indexed-records.ts';
-import { withRoomForEntries } from '../indexes/room-for-entries.ts';
+import { commitWithEntries } from '../indexes/room-for-entries.ts';
 import type { RunOptions } from './run-transaction.ts';
 import { ON_PROGRESS, runTransaction, SEND } from './run-transaction.ts';
 
@@ -108,7 +107,7 @@ class IndexedCommit {
     const yielding = idempotency && { yields: undefined };
     const command = { ...attempt, ...yielding, key: checks[0]?.key ?? attempt.key, checks };
     const answer = (verdict: Verdict, served: ServedBy) => this.#outcomeOf(verdict, served, gates.length > 0);
-    this.#outcome = await commit(context, withRoomForEntries(context, command), { ...options, idempotency }, answer);
+    this.#outcome = await commitWithEntries(context, command, { ...options, idempotency }, answer);
     this.#idempotency = idempotency && { ...idempotency, key: digestOf([idempotency.key]) };
   }
 

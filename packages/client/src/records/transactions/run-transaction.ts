@@ -25,7 +25,7 @@ import { commit } from '../../keys/writes/commit.ts';
 import { guardOf } from '../../keys/writes/write-options.ts';
 import { Attempt } from './attempt.ts';
 import { escapingWrite, isInAttempt, runAsAttempt } from '../../calls/boundary/enclosing-attempts.ts';
-import { withRoomForEntries } from '../indexes/room-for-entries.ts';
+import { commitWithEntries } from '../indexes/room-for-entries.ts';
 import { reserve } from './reserve.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
 import { withLocalErrors } from '../../calls/boundary/scoped-boundary.ts';
@@ -133,8 +133,8 @@ export async function runTransaction<Result>(
         if (isNested && attempt.writes.length > 0) throw escapingWrite();
         if (mustYield(attempt)) return false;
         if (options[SEND] !== undefined) return options[SEND](command, callOptions());
-        const sent = attempt.hasEntries ? withRoomForEntries(context, command) : command;
-        return commit(context, sent, callOptions(), ({ type }) => type === 'committed');
+        const send = attempt.hasEntries ? commitWithEntries : commit;
+        return send(context, command, callOptions(), ({ type }) => type === 'committed');
       }),
     pause: (delayMs) =>
       awaiting(async () => {
