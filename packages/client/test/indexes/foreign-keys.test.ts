@@ -1,4 +1,4 @@
-/** Keys that a plain writer can store, but that no bucket would. */
+/** Records and entries that a plain writer can store, but that no bucket would. */
 import { expect, it } from 'vitest';
 import { sharedCluster } from '../shared-cluster.ts';
 import { entriesOf, indexes, keysOf } from './support.ts';
@@ -15,5 +15,22 @@ it.each([
   expect(await users.reindex()).toMatchObject({ records: 1, written: 1 });
   await users.put('ada', { email: 'a' });
   expect(await keysOf(users.index('email').scan())).toEqual(['ada', 'ben']);
+  expect(await entriesOf(client, name)).toHaveLength(2);
+});
+
+it.each([
+  ['blank', ''],
+  ['long', 'x'.repeat(2000)],
+])('treats an entry with a %s value as stale', async (name, value) => {
+  const users = client.bucket(name, { indexes });
+  const email = users.index('email');
+  const overwrite = (address: string) => client.put(`${name}#index#uemail,s${address},`, value);
+  await users.put('ada', { email: 'a' });
+  await Promise.all(['a', 'b', 'c'].map(overwrite));
+  expect(await keysOf(email.scan())).toEqual(['ada']);
+  expect(await client.transaction((tx) => tx.in(users).index('email').get('b'))).toBeUndefined();
+  await users.put('ben', { email: 'b' });
+  await users.reindex();
+  expect(await keysOf(email.scan())).toEqual(['ada', 'ben']);
   expect(await entriesOf(client, name)).toHaveLength(2);
 });

@@ -16,7 +16,6 @@ import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { mapBatches } from './batches.ts';
 import { readStored } from './commit-plans.ts';
 import { EntryDifferences } from './entry-differences.ts';
-import { holderIn } from './index-keys.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
 import { droppedMeanwhile, saysBuilt, setMarker } from './markers.ts';
 import type { Registration } from './registration.ts';
@@ -99,7 +98,7 @@ export class IndexBuild {
     const { marker } = this.index;
     let hasEntries = false;
     for await (const entry of scanEntries(this.#source, marker)) {
-      this.#differences.toggle(entry.key, holderIn(entry));
+      this.#differences.toggle(entry.key, this.index.holderIn(entry.value));
       hasEntries = true;
     }
     const differs = !this.#differences.isEmpty;

@@ -17,9 +17,8 @@
  * 512 characters is stored as its first 512 and the SHA-256 of the whole. Digests are lowercase hexadecimal.
  */
 import { createHash } from 'node:crypto';
-import type { Layout, Versioned } from '@kvorum/common';
+import type { Layout } from '@kvorum/common';
 import { defaultLimits, encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
-import { textDecoder } from '../../calls/boundary/results.ts';
 import { encodeText, SHORTENED_LENGTH_MAX } from './index-encoding.ts';
 
 const UNIQUE = 'u';
@@ -74,11 +73,6 @@ export class IndexKeys {
   #markerOf(name: string, { isUnique, isMultiValued }: IndexKind): string {
     return this.#root + (isUnique ? UNIQUE : NOT_UNIQUE) + (isMultiValued ? MULTI_VALUED : '') + encodeText(name);
   }
-}
-
-/** The key of the record that an entry names. */
-export function holderIn(entry: Versioned): string {
-  return textDecoder.decode(entry.value);
 }
 
 /** Appends the first number that routes the key to the group of `neighbour`, so that it adds no group to a commit. */

@@ -108,14 +108,14 @@ export class LookUp<Output> {
     if (!supports(layout, 'indexes')) {
       const { found, served } = await query(group, { type: 'get', key }, 'value');
       this.#onRead?.(entryKey, found, served);
-      return found && leadOf({ ...plainEntry({ key, ...found }), served });
+      return found && leadOf(this.index, { ...plainEntry({ key, ...found }), served });
     }
     const { entries, served } = await this.#read(group, (marksAfter) => {
       return { type: 'index-entry', key, marker: this.#marker, detail: 'records', marksAfter };
     });
     const [entry] = entries;
     this.#onRead?.(entryKey, entry && { value: entry.holder, version: entry.version }, served);
-    return entry && leadOf({ ...entry, served });
+    return entry && leadOf(this.index, { ...entry, served });
   }
 
   /** Reads the entries that a scan of their keys would return. */
@@ -284,8 +284,8 @@ export class LookUp<Output> {
   }
 }
 
-export function leadOf(entry: Scanned<IndexEntry>): Lead {
-  return { entryKey: textDecoder.decode(entry.key), key: textDecoder.decode(entry.holder), entry };
+export function leadOf(index: StoredIndex, entry: Scanned<IndexEntry>): Lead {
+  return { entryKey: textDecoder.decode(entry.key), key: index.holderIn(entry.holder), entry };
 }
 
 /** An entry that was read as an ordinary key, below cluster version 8. */

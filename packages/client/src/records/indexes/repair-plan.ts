@@ -9,7 +9,6 @@ import { encodeUtf8, equalBytes, NO_EXPIRY } from '@kvorum/common';
 import type { IndexMark } from '@kvorum/common/internal';
 import { supports } from '@kvorum/common/internal';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
-import { textDecoder } from '../../calls/boundary/results.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { Plan } from './commit-plans.ts';
 import { readStored, unchanged } from './commit-plans.ts';
@@ -117,7 +116,7 @@ export class RepairPlanner {
       this.#checks.push(hasHolder);
       return 'own';
     }
-    const other = textDecoder.decode(holder);
+    const other = index.holderIn(holder);
     const otherKey = index.format.prefix + other;
     const record = await readStored(this.#source, otherKey);
     // Both records had the value at this read, so a rival needs no check.

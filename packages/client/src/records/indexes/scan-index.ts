@@ -108,7 +108,7 @@ async function* leadsIn(
     // A record that has only now come to a position behind the scan did not have it throughout.
     const found = lookUp.takeCandidates().filter((lead) => previous === undefined || order(previous, lead) <= 0);
     if (found.length > 0) candidates = [...candidates, ...found].sort((a, b) => order(b, a));
-    const lead = next.done === true ? undefined : leadOf(next.value);
+    const lead = next.done === true ? undefined : leadOf(index, next.value);
     while (candidates.length > 0 && (lead === undefined || order(candidates.at(-1) as Lead, lead) <= 0))
       yield candidates.pop() as Lead;
     if (lead === undefined) return;

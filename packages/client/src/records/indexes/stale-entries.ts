@@ -4,7 +4,6 @@ import { keyBytes } from '../../calls/options/arguments.ts';
 import { batchesOf } from './batches.ts';
 import type { Plan } from './commit-plans.ts';
 import { commitPlans, readStored, unchanged } from './commit-plans.ts';
-import { holderIn } from './index-keys.ts';
 import { LOWEST } from './index-encoding.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
 import { isVerified, readRegistration } from './registration.ts';
@@ -24,9 +23,10 @@ export async function deleteStaleEntries(
   const planOf = async (scanned: ScannedKey, isFirstAttempt: boolean): Promise<Plan<boolean>> => {
     const entry = isFirstAttempt ? scanned : await readStored(source, scanned.key);
     if (entry === undefined) return STAYS;
-    const recordKey = index.format.prefix + holderIn(entry);
+    const holder = index.holderIn(entry.value);
+    const recordKey = index.format.fullKey(holder);
     const record = await readStored(source, recordKey);
-    if (await index.belongsTo(scanned.key, holderIn(entry), record)) return STAYS;
+    if (await index.belongsTo(scanned.key, holder, record)) return STAYS;
     // A record that exists may list the entry. An uncovered delete marks it, so that its list gets repaired.
     const covered = (record === undefined && supports(source.layout, 'indexes')) || undefined;
     return {
@@ -37,7 +37,7 @@ export async function deleteStaleEntries(
   };
   let deleted = 0;
   for await (const entries of batchesOf(scanEntries(source, index.marker))) {
-    const suspects = entries.filter((entry) => isSuspect(entry.key, holderIn(entry)));
+    const suspects = entries.filter((entry) => isSuspect(entry.key, index.holderIn(entry.value)));
     deleted += (await commitPlans(source, suspects, planOf)).filter(Boolean).length;
   }
   return deleted;

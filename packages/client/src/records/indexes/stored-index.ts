@@ -7,10 +7,12 @@
  */
 import { types } from 'node:util';
 import type { Versioned } from '@kvorum/common';
+import { defaultLimits } from '@kvorum/common';
 import { INDEX_ENTRIES_PER_RECORD_MAX } from '@kvorum/common/internal';
 import type { BucketFormat } from '../buckets/bucket-format.ts';
 import type { BucketEntry } from '../buckets/buckets.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
+import { textDecoder } from '../../calls/boundary/results.ts';
 import { badRequest, describe } from '../../calls/options/arguments.ts';
 import { encodeText, encodeValue, shortened } from './index-encoding.ts';
 import type { IndexKeys } from './index-keys.ts';
@@ -18,6 +20,8 @@ import type { IndexDefinitions } from './indexes.ts';
 
 /** The size of one record's entry keys in one index. A write that replaces them all must fit into one command. */
 const ENTRY_KEYS_BYTES_MAX = 128 * 1024;
+/** The holder of an entry whose value is no key. An entry proves nothing, so any valid key can stand in. */
+const NO_HOLDER = '\0';
 
 /** An element of the option `indexes`, in either form. */
 export type Definition = IndexDefinitions<never>[string];
@@ -57,6 +61,12 @@ export class StoredIndex<Output = unknown> {
 
   entryKey(position: string): string {
     return this.marker + shortened(position);
+  }
+
+  /** The key of the record that an entry with this value names. A plain writer can give an entry any value. */
+  holderIn(value: Uint8Array): string {
+    const key = textDecoder.decode(value);
+    return key !== '' && Buffer.byteLength(this.format.prefix + key) <= defaultLimits.keyBytesMax ? key : NO_HOLDER;
   }
 
   /** `stored` is undefined for a value that is about to be written. */

@@ -6,7 +6,6 @@
  * read every other record that may have it.
  */
 import type { CheckedRead, Move, RecordChange } from './entry-moves.ts';
-import { holderIn } from '../indexes/index-keys.ts';
 import type { PossibleHolders } from '../indexes/possible-holders.ts';
 import { prepareToAdd } from '../indexes/possible-holders.ts';
 import type { KeySource } from '../indexes/key-source.ts';
@@ -82,7 +81,7 @@ export class EntryClaims {
   async #leave({ change, index }: RecordMove, entryKey: string): Promise<string[]> {
     if (this.#claimants.has(entryKey)) return [];
     const entry = index.isUnique ? await this.#read(entryKey) : undefined;
-    return entry === undefined || holderIn(entry) === change.key ? [entryKey] : [];
+    return entry === undefined || index.holderIn(entry.value) === change.key ? [entryKey] : [];
   }
 
   /** Returns the entry if the record gets it. */
@@ -90,12 +89,12 @@ export class EntryClaims {
     const isKept = move.from.has(entryKey);
     if (!move.index.isUnique) return [{ entryKey, isOwn: isKept }];
     const entry = await this.#read(entryKey);
-    const named = entry === undefined ? [] : [holderIn(entry)];
+    const named = entry === undefined ? [] : [move.index.holderIn(entry.value)];
     if (isKept && named[0] === move.change.key) return [{ entryKey, isOwn: true }];
     const others = isKept ? [this.#claimants.get(entryKey) as string] : await possibleHolders(entryKey);
     const rival = await this.#rivalAmong([...named, ...others], move, entryKey);
     if (rival === undefined) return [{ entryKey, isOwn: false }];
-    // A duplicate that was written past the index can still be updated, and leaves the entry to its holder.
+    // A duplicate that an unaware writer has stored can still be updated, and leaves the entry to its holder.
     if (isKept) return [];
     throw violation(move, rival);
   }

@@ -9,7 +9,6 @@ import type { Versioned } from '@kvorum/common';
 import type { BucketEntry } from '../buckets/buckets.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { findHolder, uniqueEntryKey } from '../indexes/find-holder.ts';
-import { holderIn } from '../indexes/index-keys.ts';
 import { rangeOf } from '../indexes/index-range.ts';
 import type { IndexValue } from '../indexes/indexes.ts';
 import type { KeySource } from '../indexes/key-source.ts';
@@ -47,7 +46,7 @@ export async function readByIndex<Output>(
       else if (located?.positions.has(entryKey) === true) return located.record;
     return undefined;
   };
-  let holder = await holderAmong([...reader.written, entry && holderIn(entry), suggested?.key]);
+  let holder = await holderAmong([...reader.written, entry && index.holderIn(entry.value), suggested?.key]);
   // The transaction may have changed the first of several duplicates.
   if (holder === undefined && suggested !== undefined)
     holder = await holderAmong(await allHolders(reader, index, value));
