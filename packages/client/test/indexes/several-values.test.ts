@@ -1,5 +1,5 @@
 /** Indexes that are declared with `keys`. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { InvalidValueError, richJson } from '../../src/index.ts';
 import { outcomeOf, refusal, sharedCluster } from '../shared-cluster.ts';
 import { entriesOf, keysOf } from './support.ts';
@@ -75,6 +75,15 @@ describe('an index with several values per record', () => {
     expect(error).toBeInstanceOf(InvalidValueError);
     expect(error).toMatchObject({ ...refusal('invalid-value', message), key: 'one' });
     expect(await posts.count()).toBe(0);
+  });
+
+  it('does not read a record again for its further values once a scan has returned it', async () => {
+    const keys = vi.fn((post: Post) => post.tags);
+    const posts = client.bucket('scanned', { indexes: { tag: { keys } } });
+    await posts.put('one', { tags: numbered(200) });
+    keys.mockClear();
+    expect(await keysOf(posts.index('tag').scan())).toEqual(['one']);
+    expect(keys.mock.calls.length).toBeLessThan(100);
   });
 
   it('names the entries if they make a transaction too large', async () => {

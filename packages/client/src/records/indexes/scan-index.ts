@@ -62,7 +62,9 @@ export async function* scanIndex<Output>(
     const yielded = new Set<string>();
     for await (const leads of batchesOf(index, leadsIn(lookUp, positions, scan), scan.likelyMatches)) {
       lookUp.reportMissingEntries(leads);
-      for (const match of await matchesOf(lookUp, leads, scan, span)) {
+      // A record with many values has as many leads, and each confirmation computes all of its positions.
+      const open = leads.filter(({ key }) => !yielded.has(key));
+      for (const match of await matchesOf(lookUp, open, scan, span)) {
         if (yielded.has(match.key)) continue;
         yielded.add(match.key);
         lookUp.source.keepAlive();
