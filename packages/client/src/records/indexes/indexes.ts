@@ -110,7 +110,7 @@ export interface IndexResult<Value> extends BucketResult<Value> {
 }
 
 /**
- * Finds the records of a bucket by an indexed value, whoever has written them. Each method rejects with
+ * Finds the records of a bucket by an indexed value, whichever program has written them. Each method rejects with
  * `index-not-built` if the bucket had records before the index, until {@link IndexedBucket.reindex} has finished.
  */
 export interface BucketIndex<Output, Key = IndexValue> {

@@ -191,6 +191,6 @@ export class Settler {
 }
 
 function tooSlow(index: StoredIndex): KvorumError {
-  const when = `while the client read the records that were written past ${index.title}`;
+  const when = `while the client read the records that other writers have stored without ${index.title}`;
   return deadlineMissed(`${when}; it goes on with them, so try again, or allow more time`);
 }
