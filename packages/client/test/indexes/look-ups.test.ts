@@ -1,4 +1,5 @@
 /** Look-ups beside writers that do not know the index. */
+import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ClientContext } from '../../src/calls/context.ts';
@@ -84,6 +85,22 @@ describe.each([1, 4] as const)('with %i partitions', (partitions) => {
     for (let at = 0; at < 20; at += 1) await plain.put(`u${at}`, { email: `e${at}` });
     await email.get('a');
     await eventually(async () => expect(await entriesOf(client, name)).toHaveLength(21));
+  });
+
+  it('resume a repair that an outage has interrupted', async () => {
+    const { client, name, plain, team } = await setUp();
+    await plain.put('ada', { team: 'x' });
+    let failures = 0;
+    intercept((type, send) => {
+      if (type !== 'atomic' || failures > 0) return send();
+      failures += 1;
+      return Promise.reject(new KvorumError('unavailable', 'the partition has no leader'));
+    });
+    await eventually(async () => {
+      expect(await keysOf(team.getAll('x'))).toEqual(['ada']);
+      expect(await entriesOf(client, name)).toHaveLength(1);
+    });
+    expect(failures).toBe(1);
   });
 
   it('find records that cannot be repaired, from every bucket object with its own function', async () => {

@@ -1,9 +1,9 @@
 /**
  * Repairs the marked records of one index in the background, one batch at a time.
  *
- * State: the records that wait, those of the running batch, and whether a repair has failed. Invariants: no failure
- * reaches a caller; after one, nothing is repaired until `resume`, because a reader's token or a full quota would
- * refuse every batch.
+ * State: the records that wait, those of the running batch, and how a repair has failed. Invariants: no failure reaches
+ * a caller; after one, nothing is repaired until `resume`, because a reader's token or a full quota would refuse every
+ * batch.
  */
 import { KvorumError } from '@kvorum/common';
 import type { IndexMark } from '@kvorum/common/internal';
@@ -20,6 +20,8 @@ import type { StoredIndex } from './stored-index.ts';
 /** A repair reads for all of its records at once, and must leave the client's queue to the application. */
 const BATCH_RECORDS_MAX = 250;
 
+type Failure = 'refusal' | 'outage';
+
 interface Waiting extends Repair {
   readonly record: MarkedRecord;
   readonly marks: readonly IndexMark[];
@@ -31,15 +33,20 @@ export class RepairQueue {
   readonly #waiting = new Map<string, Waiting>();
   readonly #running = new Set<string>();
   #draining: Promise<void> | undefined;
-  #hasFailed = false;
+  #failure: Failure | undefined;
 
   constructor(context: ClientContext, onRepaired: (records: readonly MarkedRecord[]) => void) {
     this.#context = context;
     this.#onRepaired = onRepaired;
   }
 
+  /** Whether the repairs have stopped for a passing cause, such as a failover. */
+  get isInterrupted(): boolean {
+    return this.#failure === 'outage';
+  }
+
   add(index: StoredIndex, records: readonly MarkedRecord[]): void {
-    if (this.#hasFailed) return;
+    if (this.#failure !== undefined) return;
     for (const record of records) {
       const { key, stored } = record;
       const marks = merged(this.#waiting.get(key)?.marks ?? [], record.marks);
@@ -59,15 +66,14 @@ export class RepairQueue {
   }
 
   resume(): void {
-    this.#hasFailed = false;
+    this.#failure = undefined;
   }
 
   async #drain(): Promise<void> {
     try {
       while (this.#waiting.size > 0) await this.#repairWaiting().finally(() => this.#running.clear());
     } catch (error) {
-      // A conflict says nothing about later repairs. A deleted index, for example, may be built again at once.
-      this.#hasFailed = !(error instanceof KvorumError && error.code === 'conflict');
+      this.#failure = failureOf(error);
       this.#waiting.clear();
     }
     this.#draining = undefined;
@@ -99,6 +105,13 @@ export class RepairQueue {
     const next = this.#waiting.get(key) ?? { ...earlier, stored };
     this.#waiting.set(key, { ...next, marks: merged(earlier.marks, next.marks) });
   }
+}
+
+function failureOf(error: unknown): Failure | undefined {
+  if (!(error instanceof KvorumError)) return 'refusal';
+  // A conflict says nothing about later repairs. A deleted index, for example, may be built again at once.
+  if (error.code === 'conflict') return undefined;
+  return error.retryable ? 'outage' : 'refusal';
 }
 
 /** A later mark replaces an earlier one with the same changed key. */

@@ -121,7 +121,8 @@ export class Settler {
   }
 
   #mustStartOver(): boolean {
-    return (this.#isStuck || !this.#known.isEmpty) && this.#context.clock.monotonicMs() >= this.#startOverMs;
+    const isDue = this.#repairs.isInterrupted || this.#context.clock.monotonicMs() >= this.#startOverMs;
+    return isDue && (this.#isStuck || !this.#known.isEmpty);
   }
 
   /** Runs rounds until no call waits. Each repairs with the function of its first call. */
