@@ -96,6 +96,18 @@ export class KeySource {
     return (await Promise.all(answers)).includes(true);
   }
 
+  async lifetimeOf(key: string): Promise<KeyLifetime | undefined> {
+    const { reply } = await this.context.submit({ type: 'ttl', key: keyBytes(key) }, this.options);
+    if (reply.type !== 'ttl') throw unexpected(reply);
+    return reply.found;
+  }
+
+  /** The time that a record has left, if it has a TTL of its own. A lease's may be renewed. */
+  async ownTtlMsOf(key: string): Promise<number | undefined> {
+    const lifetime = await this.lifetimeOf(key);
+    return lifetime?.lease === undefined ? lifetime?.expiresInMs : undefined;
+  }
+
   keepAlive(): void {
     this.#source.snapshot?.keepAlive();
   }
@@ -103,14 +115,4 @@ export class KeySource {
   release(): void {
     this.#source.snapshot?.release();
   }
-}
-
-export async function readLifetime(
-  context: ClientContext,
-  key: string,
-  options: GetManyOptions,
-): Promise<KeyLifetime | undefined> {
-  const { reply } = await context.submit({ type: 'ttl', key: keyBytes(key) }, options);
-  if (reply.type !== 'ttl') throw unexpected(reply);
-  return reply.found;
 }

@@ -4,18 +4,18 @@
  * State: the steps of the plan. Invariant: they check every read and every guess on which a write or the outcome
  * depends.
  */
-import type { KeyLifetime, TransactionCheck, TransactionOperation, Versioned } from '@kvorum/common';
-import { encodeUtf8, equalBytes, NO_EXPIRY } from '@kvorum/common';
+import type { TransactionCheck, TransactionOperation, Versioned } from '@kvorum/common';
+import { encodeUtf8, equalBytes } from '@kvorum/common';
 import type { IndexMark } from '@kvorum/common/internal';
 import { supports } from '@kvorum/common/internal';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { Plan } from './commit-plans.ts';
 import { readStored, unchanged } from './commit-plans.ts';
-import { entryTtlMs, suitsRecord } from './entry-lifetime.ts';
+import { suitsRecord } from './entry-lifetime.ts';
+import { entryExpiry, entryPut } from './entry-steps.ts';
 import { IndexKeys } from './index-keys.ts';
 import type { KeySource } from './key-source.ts';
-import { readLifetime } from './key-source.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 /** A record whose entries in one index may be wrong. */
@@ -71,7 +71,8 @@ export class RepairPlanner {
     this.#checks.push(unchanged(this.#fullKey, stored));
 
     const entryKeys = [...(located?.positions.keys() ?? [])];
-    const recordTtlMs = this.#hints.hasTtls && entryKeys.length > 0 ? await this.#readRecordTtlMs() : undefined;
+    const recordTtlMs =
+      this.#hints.hasTtls && entryKeys.length > 0 ? await this.#source.ownTtlMsOf(this.#fullKey) : undefined;
     const held: string[] = [];
     const missing: string[] = [];
     let rival: string | undefined;
@@ -128,16 +129,9 @@ export class RepairPlanner {
   async #puts(entryKeys: readonly string[], recordTtlMs: number | undefined): Promise<TransactionOperation[]> {
     // An entry without a TTL cannot expire too early, so only a TTL needs the check.
     const needsCheck = entryKeys.length > 0 && recordTtlMs !== undefined;
-    const ttlMs = entryTtlMs(needsCheck ? await this.#readCheckedTtlMs() : undefined);
-    const expiry = ttlMs === undefined ? NO_EXPIRY : ({ type: 'ttl', ttlMs } as const);
-    const covered = supports(this.#source.layout, 'indexes') || undefined;
-    return entryKeys.map((entryKey) => ({
-      type: 'put',
-      key: keyBytes(entryKey),
-      value: this.#holder,
-      expiry,
-      covered,
-    }));
+    const expiry = entryExpiry(needsCheck ? await this.#readCheckedTtlMs() : undefined);
+    const isCovered = supports(this.#source.layout, 'indexes');
+    return entryKeys.map((entryKey) => entryPut(keyBytes(entryKey), this.#repair.key, expiry, isCovered));
   }
 
   /** Sets the entry list, and removes the marks. An entry that has left a mark, and is not listed, is stale. */
@@ -158,7 +152,7 @@ export class RepairPlanner {
   }
 
   async #hasSuitableTtl(entryKey: string, recordTtlMs: number | undefined): Promise<boolean> {
-    const lifetime = await this.#readLifetime(entryKey);
+    const lifetime = await this.#source.lifetimeOf(entryKey);
     return lifetime !== undefined && suitsRecord(lifetime.expiresInMs, recordTtlMs);
   }
 
@@ -166,16 +160,7 @@ export class RepairPlanner {
   async #readCheckedTtlMs(): Promise<number | undefined> {
     const stamp = new IndexKeys(this.#repair.index.format.prefix).stamp(this.#source.layout, this.#fullKey);
     this.#checks.push(unchanged(stamp, await readStored(this.#source, stamp)));
-    return this.#readRecordTtlMs();
-  }
-
-  async #readRecordTtlMs(): Promise<number | undefined> {
-    const lifetime = await this.#readLifetime(this.#fullKey);
-    return lifetime?.lease === undefined ? lifetime?.expiresInMs : undefined;
-  }
-
-  #readLifetime(key: string): Promise<KeyLifetime | undefined> {
-    return readLifetime(this.#source.context, key, this.#source.options);
+    return this.#source.ownTtlMsOf(this.#fullKey);
   }
 }
 

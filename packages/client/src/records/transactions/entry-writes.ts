@@ -17,7 +17,6 @@ import type { CheckedRead, RecordChange, WrittenRecord } from './entry-moves.ts'
 import { readChange } from './entry-moves.ts';
 import { canCover, coverageOf, entryDelete, entryExpiry, entryPut, ttlMsOf } from '../indexes/entry-steps.ts';
 import type { KeySource } from '../indexes/key-source.ts';
-import { readLifetime } from '../indexes/key-source.ts';
 
 /**
  * Returns all operations of the transaction, with the given ones at their positions. `source` serves the reads that
@@ -108,11 +107,10 @@ async function entryWritesOf(
 /** Reads the TTL that a record has left, so that the commit fails if `touch` or `persist` changes it. */
 async function readRecordTtlMs(
   read: CheckedRead,
-  { context, options, layout }: KeySource,
+  source: KeySource,
   { indexes, key }: RecordChange,
 ): Promise<number | undefined> {
   const fullKey = indexes.format.fullKey(key);
-  await read(indexes.keys.stamp(layout, fullKey));
-  const lifetime = await readLifetime(context, fullKey, options);
-  return lifetime?.lease === undefined ? lifetime?.expiresInMs : undefined;
+  await read(indexes.keys.stamp(source.layout, fullKey));
+  return source.ownTtlMsOf(fullKey);
 }
