@@ -1,6 +1,6 @@
 /** Records and entries that a plain writer can store, but that no bucket would. */
 import { expect, it } from 'vitest';
-import { sharedCluster } from '../shared-cluster.ts';
+import { refusal, sharedCluster } from '../shared-cluster.ts';
 import { entriesOf, indexes, keysOf } from './support.ts';
 
 const { client } = await sharedCluster();
@@ -33,4 +33,10 @@ it.each([
   await users.reindex();
   expect(await keysOf(email.scan())).toEqual(['ada', 'ben']);
   expect(await entriesOf(client, name)).toHaveLength(2);
+});
+
+it('names the key, the cause and the remedy of a record that does not decode', async () => {
+  await client.put('broken/ada', '{');
+  const error = refusal('invalid-value', /"broken\/ada".* JSON.*; replace the record with put\(\), or delete it/);
+  await expect(client.bucket('broken', { indexes }).reindex()).rejects.toMatchObject(error);
 });

@@ -15,7 +15,7 @@ import type { Codec } from './codecs.ts';
 import { json } from './codecs.ts';
 import { InvalidValueError } from './invalid-value-error.ts';
 import { filledIn, mayHaveFilledIn, withDefaults } from './schema-defaults.ts';
-import type { SchemaResult, StandardSchema } from './standard-schema.ts';
+import type { SchemaIssue, SchemaResult, StandardSchema } from './standard-schema.ts';
 import type { StrippedProperties } from './stripped-properties.ts';
 import { withStripped } from './stripped-properties.ts';
 import { sampleDefaults } from './varying-defaults.ts';
@@ -202,7 +202,7 @@ export class BucketFormat<Output> {
     const standard = this.#schema?.['~standard'];
     if (standard === undefined) return { value: value as Output };
     const accept = (result: SchemaResult<Output>): { value: Output } => {
-      if (result.issues) throw new InvalidValueError(this.name, key, result.issues, stored);
+      if (result.issues) throw this.#invalid(key, result.issues, stored);
       return result;
     };
     const result = this.#guarded(key, stored, () => standard.validate(value));
@@ -221,7 +221,12 @@ export class BucketFormat<Output> {
 
   #thrown(key: string, stored: Versioned | undefined, cause: unknown): InvalidValueError {
     const message = cause instanceof Error ? cause.message : String(cause);
-    return new InvalidValueError(this.name, key, [{ message }], stored, cause);
+    return this.#invalid(key, [{ message }], stored, cause);
+  }
+
+  #invalid(key: string, issues: readonly SchemaIssue[], stored?: Versioned, cause?: unknown): InvalidValueError {
+    const remedy = stored && 'replace the record with put(), or delete it';
+    return new InvalidValueError(this.name, key, issues, stored, cause, remedy);
   }
 }
 

@@ -30,11 +30,13 @@ export class InvalidValueError extends KvorumError {
     issues: readonly SchemaIssue[],
     stored?: Partial<Versioned>,
     cause?: unknown,
+    remedy?: string,
   ) {
     const name = JSON.stringify(`${bucket}/${key}`);
     const subject =
       stored === undefined ? `the value for ${name}` : `the stored value of ${name} (version ${stored.version})`;
-    super('invalid-value', `${subject} is invalid: ${summary(issues)}`, { cause });
+    const message = `${subject} is invalid: ${summary(issues)}`;
+    super('invalid-value', remedy === undefined ? message : `${message}; ${remedy}`, { cause });
     this.bucket = bucket;
     this.key = key;
     this.issues = issues;

@@ -19,7 +19,7 @@ export function warnOfDuplicate(context: ClientContext, index: StoredIndex, key:
 export function warnOfInvalidRecord(context: ClientContext, index: StoredIndex, error: InvalidValueError): void {
   if (index.format.skipsInvalid) return;
   warnOnce(context, index, 'KVORUM_INDEX_INVALID_RECORD', () => {
-    const remedy = 'replace or delete the record, and call reindex() to find further ones';
+    const remedy = 'then call reindex() to find further ones';
     return `${index.title} omits a record: ${error.message}; ${remedy}`;
   });
 }
