@@ -94,6 +94,14 @@ describe("a page's cursor", () => {
     expect(next).toMatchObject({ records: [{ key: 'ben' }, { key: 'cy' }], cursor: undefined });
   });
 
+  it('is refused by a scan, whatever its nonce is', async () => {
+    const users = newBucket({ indexes });
+    for (const key of ['ada', 'ben']) await users.put(key, { team: 'x' });
+    const team = users.index('team');
+    for (const { cursor } of await Promise.all(Array.from({ length: 50 }, () => team.page({ limit: 1 }))))
+      await expect(collect(team.scan({ cursor }))).rejects.toMatchObject(refusal('bad-request', /cursor of a record/));
+  });
+
   it('stays short for a long value, and goes stale only among almost equal ones', async () => {
     const users = newBucket({ indexes });
     const long = 'x'.repeat(5000);

@@ -1,10 +1,10 @@
 /**
  * Implements `page()` on top of a scan. Stateless.
  *
- * A page's cursor is the position of its last record, sealed with AES-256-GCM and written in base64url: the nonce, the
- * tag, and the encrypted position. The key is the SHA-256 of the cluster's id and the query, so all clients of a
- * cluster can read it without a setting, and no other query can. A cursor grants nothing: the scan applies its range
- * whatever the position is.
+ * A page's cursor is the position of its last record, sealed with AES-256-GCM. It has the letter `p`, and then in
+ * base64url the nonce, the tag, and the encrypted position. The key is the SHA-256 of the cluster's id and the query,
+ * so all clients of a cluster can read it without a setting, and no other query can. A cursor grants nothing: the scan
+ * applies its range whatever the position is.
  */
 import { createCipheriv, createDecipheriv, hash, randomBytes } from 'node:crypto';
 import type { KvorumError } from '@kvorum/common';
@@ -15,11 +15,14 @@ import { badRequest, checkFlag, checkInteger } from '../../calls/options/argumen
 import type { BucketResult, PageOptions, RecordPage } from './buckets.ts';
 
 const DEFAULT_LIMIT = 100;
+/** No position in an index begins with it, so an index's `scan` refuses the cursor of a page. */
+const CURSOR_START = 'p';
 const CIPHER = 'aes-256-gcm';
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 /** No position is longer than a key. */
-const CURSOR_LENGTH_MAX = Math.ceil(((NONCE_BYTES + TAG_BYTES + defaultLimits.keyBytesMax) * 4) / 3);
+const CURSOR_LENGTH_MAX =
+  CURSOR_START.length + Math.ceil(((NONCE_BYTES + TAG_BYTES + defaultLimits.keyBytesMax) * 4) / 3);
 
 export const PAGE_OPTIONS = { reverse: true, limit: true, cursor: true } as const;
 
@@ -62,14 +65,14 @@ function seal(key: Uint8Array, position: string): string {
   const nonce = randomBytes(NONCE_BYTES);
   const cipher = createCipheriv(CIPHER, key, nonce);
   const encrypted = Buffer.concat([cipher.update(position, 'utf8'), cipher.final()]);
-  return Buffer.concat([nonce, cipher.getAuthTag(), encrypted]).toString('base64url');
+  return CURSOR_START + Buffer.concat([nonce, cipher.getAuthTag(), encrypted]).toString('base64url');
 }
 
 function unseal(key: Uint8Array, cursor: unknown, title: string): string {
   const isShort = typeof cursor === 'string' && cursor.length <= CURSOR_LENGTH_MAX;
-  const bytes = Buffer.from(isShort ? cursor : '', 'base64url');
+  const bytes = Buffer.from(isShort ? cursor.slice(CURSOR_START.length) : '', 'base64url');
   // The decoder skips what is not base64url.
-  if (bytes.length < NONCE_BYTES + TAG_BYTES || bytes.toString('base64url') !== cursor)
+  if (bytes.length < NONCE_BYTES + TAG_BYTES || CURSOR_START + bytes.toString('base64url') !== cursor)
     throw badCursor(title, 'it is not the cursor of a page');
   const decipher = createDecipheriv(CIPHER, key, bytes.subarray(0, NONCE_BYTES));
   decipher.setAuthTag(bytes.subarray(NONCE_BYTES, NONCE_BYTES + TAG_BYTES));
