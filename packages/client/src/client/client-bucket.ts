@@ -211,7 +211,16 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     return this.#client.ttl(this.#format.fullKey(key), options);
   }
 
-  async *scan(options: BucketScanOptions = {}): AsyncGenerator<BucketResult<Output>, void, undefined> {
+  scan(options: BucketScanOptions = {}): AsyncGenerator<BucketResult<Output>, void, undefined> {
+    return this.#scan(options, undefined, (record) => record);
+  }
+
+  /** `after` and the second argument of `itemOf` are stored keys. As text, they would lose what is not UTF-8. */
+  async *#scan<Item>(
+    options: BucketScanOptions,
+    after: Uint8Array | undefined,
+    itemOf: (record: BucketResult<Output>, storedKey: Uint8Array) => Item,
+  ): AsyncGenerator<Item, void, undefined> {
     refuseUnknownOptions("a bucket's scan", options, known.scan);
     const format = this.#format;
     const range = this.#rangeOf(options);
@@ -219,7 +228,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     // A skipped value does not count against the limit, so the scan continues after the last key until the limit is
     // reached. A second scan would be another cluster snapshot, so a snapshot scan is read without a limit.
     const isOneScan = options.snapshot === true;
-    for (let cursor = range.cursor, hasSkipped = true; hasSkipped && left > 0;) {
+    for (let cursor = after ?? range.cursor, hasSkipped = true; hasSkipped && left > 0;) {
       hasSkipped = false;
       for await (const found of this.#client.scan({ ...range, cursor, limit: isOneScan ? undefined : left })) {
         cursor = found.key;
@@ -231,7 +240,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
           hasSkipped = left !== Infinity && !isOneScan;
         } else {
           left -= 1;
-          yield { ...entry, served: found.served };
+          yield itemOf({ ...entry, served: found.served }, found.key);
           if (left === 0) return;
         }
       }
@@ -241,13 +250,15 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   async page(options: BucketRangeOptions & PageOptions = {}): Promise<RecordPage<Output>> {
     refuseUnknownOptions("a bucket's page", options, { ...known.range, ...PAGE_OPTIONS });
     const { prefix, from, to } = this.#rangeOf({ ...options, cursor: undefined });
-    const scan = (cursor: string | undefined, limit: number) => this.scan({ ...options, cursor, limit });
+    type Item = BucketResult<Output> & { readonly storedKey: Uint8Array };
+    const scan = (after: Uint8Array | undefined, limit: number): AsyncIterable<Item> =>
+      this.#scan({ ...options, cursor: undefined, limit }, after, (record, storedKey) => ({ ...record, storedKey }));
     const title = `the bucket ${JSON.stringify(this.name)}`;
     const paged = {
       title,
       query: [this.#format.prefix, prefix, from, to],
       scan,
-      positionOf: ({ key }: BucketResult<Output>) => key,
+      positionOf: ({ storedKey }: Item) => storedKey,
     };
     return readPage(this.#scope.context, paged, options);
   }

@@ -55,6 +55,13 @@ describe('pages and counts', () => {
     expect(await pagesOf(users, { limit: 1 })).toEqual([[''], ['a']]);
   });
 
+  it('of a bucket go on after a key that is not UTF-8', async () => {
+    const users = newBucket({});
+    for (const byte of [0x61, 0x80, 0xfe, 0xff])
+      await client.put(Buffer.of(...Buffer.from(`${users.name}/`), byte), '{}');
+    for (const reverse of [false, true]) expect(await pagesOf(users, { limit: 1, reverse })).toHaveLength(4);
+  });
+
   it('of a bucket follow its keys', async () => {
     const users = newBucket({});
     for (const key of ['a', 'b1', 'b2', 'b3']) await users.put(key, {});

@@ -32,8 +32,8 @@ export interface PagedScan<Item> {
   /** What identifies the stored range. */
   readonly query: readonly unknown[];
   /** Yields up to `limit` records that follow the position `after`. */
-  scan(after: string | undefined, limit: number): AsyncIterable<Item>;
-  positionOf(record: Item): string;
+  scan(after: Uint8Array | undefined, limit: number): AsyncIterable<Item>;
+  positionOf(record: Item): Uint8Array;
 }
 
 export async function readPage<Output, Item extends BucketResult<Output>>(
@@ -50,7 +50,7 @@ export async function readPage<Output, Item extends BucketResult<Output>>(
   const records: BucketResult<Output>[] = [];
   // One more record than the limit proves that there is another page.
   for await (const record of paged.scan(last, limit + 1)) {
-    if (records.length === limit) return { records, cursor: seal(key, last as string) };
+    if (records.length === limit) return { records, cursor: seal(key, last as Uint8Array) };
     records.push({ key: record.key, value: record.value, version: record.version, served: record.served });
     last = paged.positionOf(record);
   }
@@ -61,14 +61,14 @@ export function badCursor(title: string, cause: string): KvorumError {
   return badRequest(`the cursor does not fit ${title}: ${cause}; start again without a cursor`);
 }
 
-function seal(key: Uint8Array, position: string): string {
+function seal(key: Uint8Array, position: Uint8Array): string {
   const nonce = randomBytes(NONCE_BYTES);
   const cipher = createCipheriv(CIPHER, key, nonce);
-  const encrypted = Buffer.concat([cipher.update(position, 'utf8'), cipher.final()]);
+  const encrypted = Buffer.concat([cipher.update(position), cipher.final()]);
   return CURSOR_START + Buffer.concat([nonce, cipher.getAuthTag(), encrypted]).toString('base64url');
 }
 
-function unseal(key: Uint8Array, cursor: unknown, title: string): string {
+function unseal(key: Uint8Array, cursor: unknown, title: string): Uint8Array {
   const isShort = typeof cursor === 'string' && cursor.length <= CURSOR_LENGTH_MAX;
   const bytes = Buffer.from(isShort ? cursor.slice(CURSOR_START.length) : '', 'base64url');
   // The decoder skips what is not base64url.
@@ -77,7 +77,7 @@ function unseal(key: Uint8Array, cursor: unknown, title: string): string {
   const decipher = createDecipheriv(CIPHER, key, bytes.subarray(0, NONCE_BYTES));
   decipher.setAuthTag(bytes.subarray(NONCE_BYTES, NONCE_BYTES + TAG_BYTES));
   try {
-    return Buffer.concat([decipher.update(bytes.subarray(NONCE_BYTES + TAG_BYTES)), decipher.final()]).toString();
+    return Buffer.concat([decipher.update(bytes.subarray(NONCE_BYTES + TAG_BYTES)), decipher.final()]);
   } catch {
     throw badCursor(title, 'it has been altered, or comes from another bucket, index, range, direction or cluster');
   }

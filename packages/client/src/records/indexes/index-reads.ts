@@ -2,6 +2,7 @@
 import type { BucketResult } from '../buckets/buckets.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { badCursor, PAGE_OPTIONS, readPage } from '../buckets/read-page.ts';
+import { textDecoder } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions } from '../../calls/key-value.ts';
 import { checkFlag, checkLimit } from '../../calls/options/arguments.ts';
@@ -42,11 +43,11 @@ export function indexReads<Output>(context: ClientContext, index: StoredIndex<Ou
     async page(options = {}) {
       refuseUnknownOptions("an index's page", options, SCAN_OPTIONS);
       const { span } = rangeOf(index, options, false);
-      async function* scan(after: string | undefined, limit: number) {
-        const resumed = { ...options, limit, cursor: after && (await lengthened(context, index, after, options)) };
-        yield* recordsIn(context, index, resumed);
+      async function* scan(after: Uint8Array | undefined, limit: number) {
+        const cursor = after && (await lengthened(context, index, textDecoder.decode(after), options));
+        yield* recordsIn(context, index, { ...options, limit, cursor });
       }
-      const positionOf = ({ cursor }: IndexResult<Output>): string => shortened(cursor);
+      const positionOf = ({ cursor }: IndexResult<Output>): Uint8Array => Buffer.from(shortened(cursor));
       return readPage(context, { title: index.title, query: [index.marker, span], scan, positionOf }, options);
     },
     async count(options = {}) {
