@@ -1,5 +1,5 @@
 /** Indexes that are declared with `keys`. */
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { InvalidValueError, richJson } from '../../src/index.ts';
 import { outcomeOf, refusal, sharedCluster } from '../shared-cluster.ts';
 import { entriesOf, keysOf } from './support.ts';
@@ -84,6 +84,24 @@ describe('an index with several values per record', () => {
     keys.mockClear();
     expect(await keysOf(posts.index('tag').scan())).toEqual(['one']);
     expect(keys.mock.calls.length).toBeLessThan(100);
+  });
+
+  it('reads the entries of many new unique values a few at a time', async () => {
+    const posts = newBucket();
+    await posts.put('one', { slugs: ['taken'] });
+    const context = client.context();
+    const submit = context.submit.bind(context);
+    const inFlight = { now: 0, most: 0 };
+    const spy = vi.spyOn(context, 'submit').mockImplementation((operation, ...rest) => {
+      if (operation.type !== 'index-entry') return submit(operation, ...rest);
+      inFlight.now += 1;
+      inFlight.most = Math.max(inFlight.most, inFlight.now);
+      return submit(operation, ...rest).finally(() => (inFlight.now -= 1));
+    });
+    onTestFinished(() => spy.mockRestore());
+    const claim = posts.update('two', () => ({ slugs: [...numbered(150), 'taken'] }));
+    await expect(claim).rejects.toMatchObject({ code: 'unique-violation', holder: 'one' });
+    expect(inFlight.most).toBe(64);
   });
 
   it('names the entries if they make a transaction too large', async () => {

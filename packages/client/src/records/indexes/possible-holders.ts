@@ -9,11 +9,15 @@ import { supports } from '@kvorum/common/internal';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { BucketIndexes } from './bucket-indexes.ts';
 import type { KeySource } from './key-source.ts';
+import type { Lead } from './look-up.ts';
 import { LookUp } from './look-up.ts';
 import { saysBuilt } from './markers.ts';
 import { migrate } from './migration.ts';
 import { readState } from './registration.ts';
 import type { StoredIndex } from './stored-index.ts';
+
+/** A node limits the time that one client's reads may take. */
+const READS_AT_ONCE = 64;
 
 /** Returns keys within the bucket. They prove nothing, so the caller reads their records. */
 export type PossibleHolders = (entryKey: string) => string[] | Promise<string[]>;
@@ -58,14 +62,21 @@ async function isVerifiedAtMarker(source: KeySource, index: StoredIndex): Promis
 async function settle(source: KeySource, index: StoredIndex, entryKeys: ReadonlySet<string>): Promise<Search> {
   const lookUp = await LookUp.open(source.context, index, (entryKey) => entryKeys.has(entryKey), source.options);
   try {
-    const readEntries = () => Promise.all(Array.from(entryKeys, (entryKey) => lookUp.entry(entryKey)));
-    const first = readEntries();
-    const entries = await ((await lookUp.catchUpDuring(first)) ? first : readEntries());
+    const first = readEntries(lookUp, [...entryKeys]);
+    const entries = await ((await lookUp.catchUpDuring(first)) ? first : readEntries(lookUp, [...entryKeys]));
     const holders = new Map(Array.from(entryKeys, (entryKey): [string, string[]] => [entryKey, []]));
-    for (const lead of [...entries, ...lookUp.takeCandidates()])
-      if (lead !== undefined) holders.get(lead.entryKey)?.push(lead.key);
+    for (const lead of [...entries, ...lookUp.takeCandidates()]) holders.get(lead.entryKey)?.push(lead.key);
     return { isVerified: lookUp.isVerified, holders };
   } finally {
     lookUp.close();
   }
+}
+
+async function readEntries(lookUp: LookUp<unknown>, entryKeys: readonly string[]): Promise<Lead[]> {
+  const entries: (Lead | undefined)[] = [];
+  for (let start = 0; start < entryKeys.length; start += READS_AT_ONCE) {
+    const reads = entryKeys.slice(start, start + READS_AT_ONCE).map((entryKey) => lookUp.entry(entryKey));
+    entries.push(...(await Promise.all(reads)));
+  }
+  return entries.filter((entry) => entry !== undefined);
 }
