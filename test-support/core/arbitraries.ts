@@ -95,6 +95,7 @@ const indexCheck = fc.oneof(
   tagged('absent-or-value', { key: bytes, value: bytes }),
   tagged('index', { key: bytes, marker: bytes, since: optional(uint), settled: optional(uint) }),
   tagged('orphan', orphan),
+  tagged('unlisted', orphan),
 );
 const indexStep = fc.oneof(
   tagged('put', {

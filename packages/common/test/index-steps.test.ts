@@ -55,3 +55,11 @@ it('a query reads only entries of its index', () => {
   expect(problemOf(range)).toBe('both bounds of the range must begin with the marker of the index');
   expect(problemOf({ type: 'index-entry', key: b('secrets/1'), marker })).toBe('the key is not an entry of the index');
 });
+
+it('the disk guard holds back the steps that add a list or a mark, but not those of the sweep', () => {
+  const [key, entry] = [b('users/ann'), b(`${MARKER}a`)];
+  const grows = (step) => definitionOf('atomic').grows(atomic({ key, marker, entry, entries: [], ...step }));
+  const adding = [{ type: 'mark' }, { type: 'cover', entries: [entry] }, { type: 'cover', isPartial: true }];
+  const sweeping = ['cover', 'unmark', 'delete-entry', 'drop-orphan', 'relist-orphan'].map((type) => ({ type }));
+  expect([adding.every(grows), sweeping.some(grows)]).toEqual([true, false]);
+});

@@ -18,6 +18,7 @@ export function passes(model: GroupModel, check: TransactionCheck): boolean {
     // The model has no registrations.
     case 'index':
     case 'orphan':
+    case 'unlisted':
       return false;
     case 'lock':
       return model.queueOf(key).some(({ token, permits }, place) => token === check.token && place < permits);

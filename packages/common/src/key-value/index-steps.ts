@@ -2,7 +2,7 @@
  * The checks and operations with which a transaction maintains indexes, from cluster version 8.
  * docs/internals/indexes.md has the rules. All keys are whole stored keys, and only `key` routes a step.
  *
- * Where the index is not registered, the checks `index` and `orphan` fail, and the operations with a marker do nothing.
+ * Where the index is not registered, the checks fail, and the operations with a marker do nothing.
  * Those operations take effect after all writes of their transaction. Every result is `touched`. Only `cover` and
  * `delete-entry` read their `key`, and report whether it existed.
  */
@@ -44,7 +44,9 @@ export type IndexCheck =
       readonly settled: number | undefined;
     }
   /** The orphan exists, its record has no mark of its own, and the group has no unfinished restore. */
-  | ({ readonly type: 'orphan' } & OrphanStep);
+  | ({ readonly type: 'orphan' } & OrphanStep)
+  /** The list of the record `key` does not have the entry. */
+  | { readonly type: 'unlisted'; readonly key: Uint8Array; readonly marker: Uint8Array; readonly entry: Uint8Array };
 
 /** @internal */
 export type IndexOperation =
@@ -73,7 +75,7 @@ export type IndexOperation =
 
 type IndexStep = IndexCheck | IndexOperation;
 
-export const indexCheckTypes = ['index', 'orphan'] as const;
+export const indexCheckTypes = ['index', 'orphan', 'unlisted'] as const;
 export const indexOperationTypes = ['cover', 'mark', 'unmark', 'delete-entry', 'drop-orphan', 'relist-orphan'] as const;
 
 const indexStepTypes: ReadonlySet<string> = new Set([...indexCheckTypes, ...indexOperationTypes]);
@@ -101,6 +103,7 @@ export function writeIndexStep(writer: Writer, step: IndexStep): void {
     case 'delete-entry':
       return void writer.bytes(step.holder);
     case 'orphan':
+    case 'unlisted':
     case 'drop-orphan':
     case 'relist-orphan':
       return void writer.bytes(step.marker).bytes(step.entry);
@@ -109,7 +112,7 @@ export function writeIndexStep(writer: Writer, step: IndexStep): void {
 
 export function readIndexCheck(reader: Reader, type: IndexCheck['type'], key: Uint8Array): IndexCheck {
   const marker = readKey(reader);
-  if (type === 'orphan') return { type, key, marker, entry: readKey(reader) };
+  if (type !== 'index') return { type, key, marker, entry: readKey(reader) };
   return { type, key, marker, since: readOptionalUint(reader), settled: readOptionalUint(reader) };
 }
 
@@ -180,6 +183,7 @@ export function indexStepProblem(step: IndexStep, limits: KeyLimits): Problem | 
         numberProblem('the number of a mark', step.sequence)
       );
     case 'orphan':
+    case 'unlisted':
     case 'drop-orphan':
     case 'relist-orphan':
       return coverageProblem(key, { marker, entries: [step.entry] }, limits);

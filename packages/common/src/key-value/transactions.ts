@@ -158,8 +158,7 @@ export const stepsDefinition = {
   payloadBytes: (command) => dataBytes(command) + STEP_BYTES * (command.checks.length + command.operations.length),
   problem: transactionProblem,
   // `touch` and `expire` renew a TTL, or set one.
-  grows: ({ operations }) =>
-    operations.some(({ type }) => type === 'put' || type === 'add' || type === 'mark' || type === 'cover'),
+  grows: ({ operations }) => operations.some(addsData),
   deletes: ({ operations }) => operations.some(({ type }) => type === 'delete' || type === 'delete-entry'),
 } satisfies Partial<CommandDefinition<Steps>>;
 
@@ -286,14 +285,21 @@ function readCheck(reader: Reader): TransactionCheck {
       return { type, key, token: reader.uint() };
     case 'index':
     case 'orphan':
+    case 'unlisted':
       return readIndexCheck(reader, type, key);
   }
+}
+
+/** A cover without entries only removes a list and a mark, which the sweep must be able to do on a full disk. */
+function addsData(operation: TransactionOperation): boolean {
+  if (operation.type === 'cover') return operation.entries.length > 0 || operation.isPartial === true;
+  return operation.type === 'put' || operation.type === 'add' || operation.type === 'mark';
 }
 
 function skipCheck(reader: Reader): number {
   const type = readKind(reader, checkTypes);
   const keyBytes = reader.skipBytes(anyBytes);
-  if (type === 'index' || type === 'orphan')
+  if (type === 'index' || type === 'orphan' || type === 'unlisted')
     return keyBytes + indexStepBytes(readIndexCheck(reader, type, SKIPPED_KEY));
   if (type === 'version' || type === 'lock') reader.uint();
   return keyBytes + (type === 'value' || type === 'absent-or-value' ? reader.skipBytes(anyBytes) : 0);

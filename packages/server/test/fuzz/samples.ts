@@ -91,6 +91,7 @@ function indexTransaction(target: Target): Omit<AtomicCommand, 'type'> {
     { type: 'absent-or-value', key: entry, value },
     { type: 'index', key: record, marker, since: 0, settled: 1 },
     { type: 'orphan', ...orphan },
+    { type: 'unlisted', ...orphan },
   ]);
   const operation = (): TransactionOperation =>
     target.mutator.pick<TransactionOperation>([

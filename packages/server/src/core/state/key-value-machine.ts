@@ -333,7 +333,14 @@ export class KeyValueMachine implements StateMachine {
       !hasPriority(cursor.type)
     )
       return { type: 'not-executed', ...tooMuchWork };
-    const { keys, intents } = this.#tables;
+    const { keys, intents, indexes } = this.#tables;
+    // A basic command is short, but it may leave a mark in many indexes.
+    if (
+      context.workBytes > ENTRY_WORK_BYTES_MAX &&
+      isBasicType(cursor.type) &&
+      indexes.mayConcern(cursor.bytes, cursor.keyStart, cursor.keyEnd)
+    )
+      return { type: 'not-executed', ...tooMuchWork };
     context.isLarge = false;
     this.#unflushedBytes = undefined;
     // A put is not decoded, so that it allocates nothing.
@@ -400,10 +407,11 @@ export class KeyValueMachine implements StateMachine {
   }
 
   expire(context: ApplyContext): void {
-    const { history, purges, discards, overdue, timed } = this.#tables;
+    const { keys, history, purges, discards, overdue, timed } = this.#tables;
     const { revision } = context;
     this.#unflushedBytes = undefined;
     this.#mismatchBytes = 0;
+    keys.beginLogEntry();
     history.begin(context);
     purges.step(context);
     discards.step(context);

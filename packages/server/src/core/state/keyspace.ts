@@ -16,7 +16,7 @@ import { TimerIndex } from './expiry/timer-index.ts';
 import type { Timer } from './expiry/timer-records.ts';
 import type { HistoryRecorder } from './history/history-recorder.ts';
 import { DELETE, EXPIRED, PUT } from './history/segment.ts';
-import type { KeyChange, ListOperation, Released } from './indexes/index-rules.ts';
+import type { Effects, KeyChange, ListOperation, Released } from './indexes/index-rules.ts';
 import { IndexRules } from './indexes/index-rules.ts';
 import type { IndexTable } from './indexes/index-table.ts';
 import type { Deleter } from './indexes/released-entries.ts';
@@ -113,6 +113,10 @@ export class Keyspace {
     return (this.#unchangedAfter[scope] ??= current);
   }
 
+  beginLogEntry(): void {
+    this.#indexRules.beginLogEntry();
+  }
+
   get(key: Uint8Array): KeyRecord | undefined {
     return this.table.get(key);
   }
@@ -193,7 +197,8 @@ export class Keyspace {
 
   /** Gives the key this record, which is a touch if its version is older than `revision`. Undefined deletes the key. */
   write(key: Uint8Array, record: KeyRecord | undefined, revision: Version, context: ApplyContext): void {
-    this.writeAll([{ key, record }], NONE, revision, context);
+    if (this.indexes.mayConcern(key)) this.writeAll([{ key, record }], NONE, revision, context);
+    else this.#write(key, record, revision, context);
   }
 
   /** Makes the writes of one command, each like `write`, and then its operations on indexes. */
@@ -227,7 +232,8 @@ export class Keyspace {
     const changes = writes.filter(({ key, record }) =>
       record ? record.version === revision : this.get(key) !== undefined,
     );
-    if (this.indexes.size > 0) this.#indexRules.announce(this.#indexedChanges(changes, revision));
+    const indexed = this.#indexedChanges(changes, revision);
+    if (indexed.length > 0) countWork(this.#indexRules.announce(indexed), 0, context);
     this.changes.prepared(
       revision,
       changes.map(({ key, record }) => ({ key, value: record?.value })),
@@ -321,11 +327,14 @@ export class Keyspace {
   /** The writes that may concern an index. A touch concerns none. */
   #indexedChanges(writes: readonly Write[], revision: Version): readonly KeyChange[] {
     if (this.indexes.size === 0) return NONE;
-    return writes
-      .filter(
-        ({ key, record }) => (record === undefined || record.version === revision) && this.indexes.mayConcern(key),
-      )
-      .map(({ key, record, covers, covered }) => ({ key, value: record?.value, covers, covered }));
+    let changes: KeyChange[] | undefined;
+    for (const { key, record, covers, covered } of writes) {
+      const isTouch = record !== undefined && record.version !== revision;
+      if (isTouch || !this.indexes.mayConcern(key)) continue;
+      changes ??= [];
+      changes.push({ key, value: record?.value, covers, covered });
+    }
+    return changes ?? NONE;
   }
 
   /** Returns the released entries. Only a removal or a write that covers an index releases any. */
@@ -335,10 +344,9 @@ export class Keyspace {
     context: ApplyContext,
   ): readonly Released[] {
     if (changes.length + operations.length === 0) return NONE;
-    const { released, roles } = this.#indexRules.apply(changes, operations);
-    const workBytes = INDEX_WORK_BYTES * (roles + operations.length + released.length);
-    context.workBytes += Math.max(0, Math.min(workBytes, INDEX_WORK_BYTES_MAX - context.workBytes));
-    return released;
+    const effects = this.#indexRules.apply(changes, operations);
+    countWork(effects, operations.length, context);
+    return effects.released;
   }
 
   /**
@@ -460,4 +468,9 @@ export class Keyspace {
     }
     return (found?.value.length ?? 0) + releasedBytes;
   }
+}
+
+function countWork({ released, roles }: Effects, operations: number, context: ApplyContext): void {
+  const workBytes = INDEX_WORK_BYTES * (roles + operations + released.length);
+  context.workBytes += Math.max(0, Math.min(workBytes, INDEX_WORK_BYTES_MAX - context.workBytes));
 }

@@ -12,9 +12,19 @@ export class ReadProbe {
   readonly #storage: Pick<AppliedStateStorage, 'isSlow'>;
   #skipped = 0;
   #isCold = false;
+  #listedEntries = 0;
 
   constructor(storage: Pick<AppliedStateStorage, 'isSlow'>) {
     this.#storage = storage;
+  }
+
+  /** The number of index entries in the lists that were read since the last `end`. */
+  get listedEntries(): number {
+    return this.#listedEntries;
+  }
+
+  countListed(entries: number): void {
+    this.#listedEntries += entries;
   }
 
   /** Whether the next command or key is to be probed. */
@@ -30,6 +40,7 @@ export class ReadProbe {
 
   /** Throws `COLD` if any read since the last call was cold. */
   end(): void {
+    this.#listedEntries = 0;
     if (!this.#isCold) return;
     this.#isCold = false;
     throw COLD;

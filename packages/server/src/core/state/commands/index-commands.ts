@@ -1,5 +1,6 @@
 /** The commands that register an index, and the checks that transactions make on one. Stateless. */
 import type { CommandResult, Version } from '@kvorum/common';
+import { equalBytes } from '@kvorum/common';
 import type {
   IndexCheck,
   IndexRegisterCommand,
@@ -12,15 +13,23 @@ import type { Keyspace } from '../keyspace.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
 
+/** The work of comparing a new registration with an existing one. */
+const COMPARISON_WORK_BYTES = 8;
+
 export function register(
   keys: Keyspace,
   { key, verifies }: IndexRegisterCommand,
   revision: Version,
-  { header }: ApplyContext,
+  context: ApplyContext,
 ): IndexRegistered {
   const { indexes } = keys;
-  if (verifies === undefined)
-    return registered(keys, indexes.register(key, revision, keys.get(key) !== undefined, header?.shares ?? 1));
+  if (verifies === undefined) {
+    const { principal, header } = context;
+    const hasMarker = keys.get(key) !== undefined;
+    const partitions = header?.shares ?? 1;
+    context.workBytes += COMPARISON_WORK_BYTES * indexes.size;
+    return registered(keys, indexes.register({ marker: key, principal, hasMarker, revision, partitions }));
+  }
   const index = indexes.registrationOf(key);
   return registered(keys, index?.since === verifies ? indexes.verify(index) : index);
 }
@@ -43,6 +52,7 @@ export function passesIndexCheck({ indexes, restore }: Keyspace, check: IndexChe
     const isSame = check.since === undefined || check.since === index.since;
     return index.isVerified && isSame && index.newestMark <= (check.settled ?? Infinity);
   }
+  if (check.type === 'unlisted') return !indexes.listOf(index, check.key).some((each) => equalBytes(each, check.entry));
   return (
     !restore.isUnfinished && indexes.hasOrphan(index, check.key, check.entry) && !indexes.isMarked(index, check.key)
   );

@@ -1,7 +1,8 @@
 /**
  * What the changes of one command do to the marks and entry lists of the registered indexes, by rules 1, 2, 4 and 5 of
  * docs/internals/indexes.md. The keyspace calls this before it makes the changes, and applies rule 3 after them.
- * Stateless.
+ *
+ * State: the number of entries that the current log entry has released. It bounds their work (rule 6).
  */
 import { bytesToMapKey, equalBytes } from '@kvorum/common';
 import type { Coverage, IndexOperation } from '@kvorum/common/internal';
@@ -49,21 +50,33 @@ interface Handover extends Released {
   readonly isImplied: boolean;
 }
 
+/**
+ * A log entry that has released this many entries releases no further list. It is not a setting, because replicas must
+ * agree on it.
+ */
+const RELEASED_PER_LOG_ENTRY_MAX = 16 * 1024;
+
 export class IndexRules {
   readonly #indexes: IndexTable;
   readonly #keys: Pick<KeyTable, 'get'>;
+  #released = 0;
 
   constructor(indexes: IndexTable, keys: Pick<KeyTable, 'get'>) {
     this.#indexes = indexes;
     this.#keys = keys;
   }
 
+  beginLogEntry(): void {
+    this.#released = 0;
+  }
+
   /** Leaves the marks of an intent's changes, whose client may have its reply before they are applied here. */
-  announce(keyChanges: readonly KeyChange[]): void {
+  announce(keyChanges: readonly KeyChange[]): Effects {
     const changes = this.#inIndexes(keyChanges);
     for (const change of changes) if (leavesOwnMark(change)) this.#indexes.mark(change.index, change.key, change.key);
     for (const { index, entry, record, isImplied } of this.#handoversOf(changes))
       if (!isImplied) this.#indexes.mark(index, entry, record);
+    return { released: [], roles: changes.length };
   }
 
   /** Each key changes at most once. The operations follow the changes. */
@@ -87,7 +100,12 @@ export class IndexRules {
     for (const { type, index } of this.#indexes.rolesOf(key)) {
       if (type === 'record') {
         probe.read(() => this.#indexes.isMarked(index, key));
-        probe.read(() => this.#indexes.listOf(index, key).forEach(onListed));
+        if (probe.listedEntries >= RELEASED_PER_LOG_ENTRY_MAX) continue;
+        probe.read(() => {
+          const listed = this.#indexes.listOf(index, key);
+          probe.countListed(listed.length);
+          listed.forEach(onListed);
+        });
       } else if (type === 'entry') {
         probe.read(() => {
           const record = recordIn(index, this.#keys.get(key)?.value);
@@ -202,7 +220,22 @@ export class IndexRules {
   }
 
   #replaceList(index: RegisteredIndex, record: Uint8Array, entries: readonly Uint8Array[]): Released[] {
-    return this.#indexes.replaceList(index, record, entries).map((entry) => ({ index, record, entry }));
+    const listed = this.#released < RELEASED_PER_LOG_ENTRY_MAX ? entries : this.#postpone(index, record, entries);
+    const released = listed === undefined ? [] : this.#indexes.replaceList(index, record, listed);
+    this.#released += released.length;
+    return released.map((entry) => ({ index, record, entry }));
+  }
+
+  /**
+   * Rule 6. Marks the record, so that a later `cover` releases its old entries. Returns the new entries and as many old
+   * ones as a list holds; undefined if the list stays as it is.
+   */
+  #postpone(index: RegisteredIndex, record: Uint8Array, entries: readonly Uint8Array[]): Uint8Array[] | undefined {
+    this.#indexes.mark(index, record, record);
+    if (entries.length === 0) return undefined;
+    const both = [...entries, ...this.#indexes.listOf(index, record)];
+    const distinct = new Map(both.map((entry) => [bytesToMapKey(entry), entry]));
+    return [...distinct.values()].slice(0, INDEX_ENTRIES_PER_RECORD_MAX);
   }
 
   /** A later `cover` of the same command may have listed an entry again, or have released it a second time. */

@@ -15,7 +15,7 @@ import { flushAll } from '../side-records.ts';
 import type { Table } from '../state-machine.ts';
 import type { Orphan } from './index-records.ts';
 import { IndexRecords } from './index-records.ts';
-import type { RegisteredIndex, Registration, Role } from './registration-table.ts';
+import type { NewRegistration, RegisteredIndex, Registration, Role } from './registration-table.ts';
 import { RegistrationTable } from './registration-table.ts';
 
 /** What queries read, from the table or from a pin of it. */
@@ -24,8 +24,9 @@ export interface IndexReader extends Pick<IndexRecords, 'listOf' | 'isMarked' | 
   registrationOf(marker: Uint8Array): Registration | undefined;
 }
 
-/** What the sweep and the status read. */
-export type IndexView = IndexReader & Pick<IndexTable, 'backlog' | 'bytes' | 'changes' | 'hasEnded' | 'orphansFrom'>;
+/** What the sweep, the status and the memory guard read. */
+export type IndexView = IndexReader &
+  Pick<IndexTable, 'backlog' | 'bytes' | 'bytesHeldBy' | 'changes' | 'hasEnded' | 'orphansFrom'>;
 
 /** The most records that one `index-clean` removes. */
 const CLEANED_RECORDS_MAX = 1000;
@@ -75,6 +76,10 @@ export class IndexTable implements Table, IndexReader {
     return this.#registrations.unflushedBytes + this.#records.unflushedBytes;
   }
 
+  bytesHeldBy(principal: number): number {
+    return this.#registrations.bytesHeldBy(principal);
+  }
+
   registrationOf(marker: Uint8Array): Registration | undefined {
     return this.#registrations.get(marker);
   }
@@ -89,11 +94,11 @@ export class IndexTable implements Table, IndexReader {
   }
 
   /** Returns undefined if there is no room for a new registration. */
-  register(marker: Uint8Array, revision: Version, hasMarker: boolean, partitions: number): Registration | undefined {
+  register(wanted: NewRegistration): Registration | undefined {
     this.#changes += 1;
-    const known = this.registrationOf(marker);
-    if (known === undefined) return this.#registrations.add(marker, revision, hasMarker, partitions);
-    return this.#registrations.update(known, { registeredAt: revision });
+    const known = this.registrationOf(wanted.marker);
+    if (known === undefined) return this.#registrations.add(wanted);
+    return this.#registrations.update(known, { registeredAt: wanted.revision });
   }
 
   verify(index: RegisteredIndex): Registration {

@@ -5,8 +5,8 @@
  * marker has at most one registration that has not ended.
  *
  * Stored form (side record 21, from cluster version 8): the name is the id. The body has the id, the marker (`bytes`),
- * `since`, `registeredAt`, `newestMark` and the numbers of marks and orphans, and then `isVerified`, `hasMarker` and
- * `isEnded` (`bool` each).
+ * `principal`, `since`, `registeredAt`, `newestMark` and the numbers of marks and orphans, and then `isVerified`,
+ * `hasMarker` and `isEnded` (`bool` each).
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, DecodeError, equalBytes, FRAME_BYTES_MAX } from '@kvorum/common';
@@ -26,6 +26,8 @@ export interface RegisteredIndex {
 }
 
 export interface Registration extends RegisteredIndex {
+  /** The token that has created the registration; 0 for an anonymous client. */
+  readonly principal: number;
   readonly since: Version;
   /** The revision of the latest `index-register`. */
   readonly registeredAt: Version;
@@ -38,14 +40,20 @@ export interface Registration extends RegisteredIndex {
   readonly isEnded: boolean;
 }
 
+export interface NewRegistration extends Pick<Registration, 'marker' | 'principal' | 'hasMarker'> {
+  readonly revision: Version;
+  /** The number of partitions, which share the memory for registrations. */
+  readonly partitions: number;
+}
+
 /** What a key is to one index. */
 export interface Role {
   readonly type: 'record' | 'entry' | 'marker';
   readonly index: RegisteredIndex;
 }
 
-/** Bounds the marks that one put leaves in a bucket. */
-const INDEXES_PER_BUCKET_MAX = 128;
+/** Bounds the marks that one put leaves, in its bucket and in those around it. */
+const INDEXES_PER_RECORD_MAX = 128;
 /** The approximate memory of a registration, besides the copies of its marker. */
 const REGISTRATION_BYTES = 1024;
 /**
@@ -55,6 +63,8 @@ const REGISTRATION_BYTES = 1024;
 const BUDGET_BYTES = 64 * 1024 * 1024;
 const SHARE_BYTES_MIN = 512 * 1024;
 const SHARE_BYTES_MAX = 16 * 1024 * 1024;
+/** A token holds at most this multiple of the memory that it leaves free for the others. */
+const HELD_PER_FREE_MAX = 3;
 
 /** A bucket's name ends before a slash in its records' keys, and before a number sign in its indexes' keys. */
 const SLASH = 0x2f;
@@ -63,12 +73,14 @@ const NUMBER_SIGN = 0x23;
 const registrationRecords: RecordKind<Registration> = {
   prefix: [SIDE_RECORD, sideKinds.indexRegistration],
   what: (group) => `the registration of an index in group ${group}`,
-  write: (writer, { id, marker, since, registeredAt, newestMark, marks, orphans, isVerified, hasMarker, isEnded }) => {
-    writer.uint(id).bytes(marker).uint(since).uint(registeredAt).uint(newestMark).uint(marks).uint(orphans);
-    writer.bool(isVerified).bool(hasMarker).bool(isEnded);
+  write: (writer, { id, marker, principal, since, registeredAt, newestMark, marks, orphans, ...flags }) => {
+    writer.uint(id).bytes(marker).uint(principal).uint(since).uint(registeredAt);
+    writer.uint(newestMark).uint(marks).uint(orphans);
+    writer.bool(flags.isVerified).bool(flags.hasMarker).bool(flags.isEnded);
   },
   read: (reader) => ({
     ...indexOf(reader.uint(), reader.bytes(FRAME_BYTES_MAX)),
+    principal: reader.uint(),
     since: reader.uint(),
     registeredAt: reader.uint(),
     newestMark: reader.uint(),
@@ -87,6 +99,7 @@ export class RegistrationTable implements Table {
   /** The indexes of each bucket in the order of their ids, by the hash of the bucket's name. */
   readonly #byBucketHash = new Map<number, readonly RegisteredIndex[]>();
   readonly #ended = new Set<Version>();
+  readonly #bytesByPrincipal = new Map<number, number>();
   #bytes = 0;
 
   constructor(place: GroupStorage) {
@@ -120,6 +133,11 @@ export class RegistrationTable implements Table {
 
   get unflushedBytes(): number {
     return this.#records.unflushedBytes;
+  }
+
+  /** The approximate memory of the registrations that the token has created. */
+  bytesHeldBy(principal: number): number {
+    return this.#bytesByPrincipal.get(principal) ?? 0;
   }
 
   get(marker: Uint8Array): Registration | undefined {
@@ -159,14 +177,13 @@ export class RegistrationTable implements Table {
     return roles;
   }
 
-  /** Returns undefined if the group or the bucket has no room for the registration. */
-  add(marker: Uint8Array, revision: Version, hasMarker: boolean, partitions: number): Registration | undefined {
+  /** Returns undefined if the group, the token or the bucket has no room for the registration. */
+  add({ marker, principal, hasMarker, revision, partitions }: NewRegistration): Registration | undefined {
     const index = indexOf(revision, marker);
-    const siblings = this.#byBucketHash.get(bucketHashOf(index))?.length ?? 0;
-    const shareBytes = Math.min(Math.max(BUDGET_BYTES / partitions, SHARE_BYTES_MIN), SHARE_BYTES_MAX);
-    if (siblings >= INDEXES_PER_BUCKET_MAX || this.#bytes + bytesOf(index) > shareBytes) return undefined;
+    if (!this.#hasMemoryFor(bytesOf(index), principal, partitions) || this.#isBucketFull(index)) return undefined;
     const registration = {
       ...index,
+      principal,
       since: revision,
       registeredAt: revision,
       newestMark: 0,
@@ -199,21 +216,53 @@ export class RegistrationTable implements Table {
   }
 
   /** Removes a registration that has ended. */
-  remove(index: RegisteredIndex): void {
+  remove(index: Registration): void {
     this.#records.remove(numberToName(index.id));
     this.#byId.delete(index.id);
     this.#ended.delete(index.id);
-    this.#bytes -= bytesOf(index);
+    this.#charge(index.principal, -bytesOf(index));
   }
 
   startFlush(): Flush {
     return this.#records.startFlush();
   }
 
+  #hasMemoryFor(bytes: number, principal: number, partitions: number): boolean {
+    const shareBytes = Math.min(Math.max(BUDGET_BYTES / partitions, SHARE_BYTES_MIN), SHARE_BYTES_MAX);
+    const freeBytes = shareBytes - this.#bytes - bytes;
+    return principal === 0 ? freeBytes >= 0 : this.bytesHeldBy(principal) + bytes <= HELD_PER_FREE_MAX * freeBytes;
+  }
+
+  /** Whether a record of the bucket, or of one that is nested in it, already has the most indexes. */
+  #isBucketFull({ prefix }: RegisteredIndex): boolean {
+    const isFull = (bucket: Uint8Array): boolean => this.#countIndexesOver(bucket) >= INDEXES_PER_RECORD_MAX;
+    for (const other of this.#byId.values())
+      if (other.prefix.length > prefix.length && isRecordOf(prefix, other.prefix) && isFull(other.prefix)) return true;
+    return isFull(prefix);
+  }
+
+  /** An upper bound on the number of indexes of the bucket with this prefix, and of the buckets around it. */
+  #countIndexesOver(prefix: Uint8Array): number {
+    let count = 0;
+    let hash = 0;
+    for (const byte of prefix) {
+      if (byte === SLASH) count += this.#byBucketHash.get(hash)?.length ?? 0;
+      hash = hashWith(hash, byte);
+    }
+    return count;
+  }
+
+  #charge(principal: number, bytes: number): void {
+    const heldBytes = this.bytesHeldBy(principal) + bytes;
+    if (heldBytes === 0) this.#bytesByPrincipal.delete(principal);
+    else this.#bytesByPrincipal.set(principal, heldBytes);
+    this.#bytes += bytes;
+  }
+
   #index(registration: Registration): void {
-    const { id, marker, prefix, isEnded } = registration;
+    const { id, marker, prefix, principal, isEnded } = registration;
     this.#byId.set(id, registration);
-    this.#bytes += bytesOf(registration);
+    this.#charge(principal, bytesOf(registration));
     if (isEnded) return void this.#ended.add(id);
     this.#idByMarker.set(bytesToMapKey(marker), id);
     const hash = bucketHashOf(registration);

@@ -231,7 +231,7 @@ export class LeaseTable implements Table {
 
   /** Reads what the end of the lease reads: the entry lists of its keys. */
   probeEnd(id: number, probe: ReadProbe): void {
-    for (const name of this.#keys.leased.namesOf(id)) this.#keys.probeIndexes(mapKeyToBytes(name), probe);
+    for (const key of this.#keys.leased.keysOf(id)) this.#keys.probeIndexes(key, probe);
   }
 
   /** Reads what `expire` reads. */
