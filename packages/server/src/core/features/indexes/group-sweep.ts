@@ -46,7 +46,7 @@ export class GroupSweep {
     this.#tables = tables;
     this.#indexes = tables.indexes;
     this.#nextSequence = nextSequence;
-    this.#pass = new SweepPass(replica.group, tables.indexes, () => host.layout());
+    this.#pass = new SweepPass(replica.group, tables, () => host.layout());
   }
 
   /** Whether the replica is still in the term for which the sweep was made. */

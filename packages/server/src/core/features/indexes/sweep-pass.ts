@@ -2,19 +2,23 @@
  * One pass of a leader over what the indexes have left in its group. docs/internals/indexes.md has the context.
  *
  * 1. A registration whose marker is gone ends in all groups. It ends last in the marker's group, which alone notices
- *    the loss, so that a later leader can take over.
+ *    the loss, so that a later leader can take over. Another group looks for the marker once after each registration,
+ *    which may have come too late for that.
  * 2. What ended registrations have left behind is removed.
  * 3. An orphan's entry is deleted if it still names the record, in a transaction that checks that the record has
  *    neither listed the entry again nor got a mark. The orphan of a marked record returns to the record's list.
- * 4. The marks of an absent record are dropped, together with any entry that has caused them. Each mark is examined
- *    once per leader. If its record is removed later, a mark in another group stays until a client settles it.
+ * 4. The marks of an absent record are dropped, together with any entry that has caused them.
+ * 5. The mark of an entry is dropped if the entry does not name the record, and the record does not list the entry.
+ *    A record that needs that entry has a mark of its own, and the cover that removes it puts or checks the entry.
+ * 6. A mark is examined when it is new. No group hears of a change in another one, so all marks are examined again
+ *    whenever their number has doubled. Useless marks thus stay in proportion to the others, even if no client settles.
  *
  * Every step is conditional, so a pass may be abandoned or repeated at any point. No step changes a record.
  *
- * State: the newest examined mark of each registration, which outlives a pass.
+ * State: how far the registrations and their marks are examined, which outlives a pass.
  */
 import type { GroupId, GroupRequest, Layout, Version } from '@kvorum/common';
-import { equalBytes, groupOfKey, NO_KEY } from '@kvorum/common';
+import { equalBytes, groupOfKey, NO_KEY, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { IndexMark } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
 import { nodeRequest } from '../../messages/sole-command.ts';
@@ -22,6 +26,8 @@ import type { Orphan } from '../../state/indexes/index-records.ts';
 import { holderOf } from '../../state/indexes/index-records.ts';
 import type { IndexView } from '../../state/indexes/index-table.ts';
 import type { Registration } from '../../state/indexes/registration-table.ts';
+import type { CoordinationView } from '../../state/key-value-machine.ts';
+import { overlap } from '../../storage/cold-read.ts';
 import type { Cleanup } from './cleanup-batch.ts';
 import { CleanupBatch } from './cleanup-batch.ts';
 import type { Sweeping } from './sweep-steps.ts';
@@ -31,15 +37,27 @@ import { ask, readTables } from './sweep-steps.ts';
 const ENDED_AT_ONCE_MAX = 64;
 const NOTHING = { orphans: [], marks: [], next: undefined };
 
+/** How far the marks of a registration are examined. */
+interface Examined {
+  /** The sequence number of the newest examined mark. */
+  after: number;
+  /** The lowest number of marks that a pass has found since the examination began with the first mark. */
+  marksMin: number;
+}
+
 export class SweepPass {
   readonly #group: GroupId;
   readonly #indexes: IndexView;
+  readonly #keys: CoordinationView['keys'];
   readonly #layout: () => Layout;
-  /** The sequence number of the newest examined mark, by the id of its registration. */
-  readonly #examined = new Map<Version, number>();
+  /** By the id of the registration. */
+  readonly #examined = new Map<Version, Examined>();
+  /** The registrations up to this revision had their markers. */
+  #checkedUpTo: Version = 0;
 
-  constructor(group: GroupId, indexes: IndexView, layout: () => Layout) {
+  constructor(group: GroupId, { indexes, keys }: Pick<CoordinationView, 'indexes' | 'keys'>, layout: () => Layout) {
     this.#group = group;
+    this.#keys = keys;
     this.#indexes = indexes;
     this.#layout = layout;
   }
@@ -47,11 +65,11 @@ export class SweepPass {
   /** Returns whether the pass has left work that no later change may announce. */
   *run(): Sweeping<boolean> {
     const indexes = this.#indexes;
-    const lost = this.#lostMarkers();
-    while (lost.length > 0) yield* this.#unregister(lost.splice(0, ENDED_AT_ONCE_MAX));
+    yield* this.#unregisterAll(this.#lostMarkers());
     while (indexes.hasEnded) yield* ask([nodeRequest(this.#group, { type: 'index-clean', key: NO_KEY })]);
     yield* this.#deleteOrphans();
     yield* this.#dropMarks();
+    yield* this.#checkRemoteMarkers();
     return indexes.backlog.orphans > 0 || this.#lostMarkers().length > 0;
   }
 
@@ -60,6 +78,26 @@ export class SweepPass {
     return this.#indexes.registrations
       .filter(({ marker, hasMarker }) => !hasMarker && groupOfKey(layout, marker) === this.#group)
       .map(({ marker }) => marker);
+  }
+
+  /** Rule 1. */
+  *#checkRemoteMarkers(): Sweeping {
+    const layout = this.#layout();
+    const unchecked = this.#indexes.registrations
+      .filter(
+        ({ marker, registeredAt }) => registeredAt > this.#checkedUpTo && groupOfKey(layout, marker) !== this.#group,
+      )
+      .sort((a, b) => a.registeredAt - b.registeredAt);
+    while (unchecked.length > 0) {
+      const batch = unchecked.splice(0, PAGE_KEYS_MAX);
+      const lost = yield* this.#absentAmong(batch, ({ marker }) => marker);
+      yield* this.#unregisterAll(lost.map(({ marker }) => marker));
+      this.#checkedUpTo = (batch.at(-1) as Registration).registeredAt;
+    }
+  }
+
+  *#unregisterAll(markers: Uint8Array[]): Sweeping {
+    while (markers.length > 0) yield* this.#unregister(markers.splice(0, ENDED_AT_ONCE_MAX));
   }
 
   /**
@@ -94,7 +132,7 @@ export class SweepPass {
     yield* batch.commit();
   }
 
-  /** Rule 4. */
+  /** Rules 4 to 6. */
   *#dropMarks(): Sweeping {
     const marked = this.#indexes.registrations.filter(({ marks }) => marks > 0);
     const ids = new Set(marked.map(({ id }) => id));
@@ -104,15 +142,40 @@ export class SweepPass {
 
   /** Marks that come during the pass may wait for the next one. */
   *#dropMarksOf(index: Registration): Sweeping {
-    for (let after = this.#examined.get(index.id) ?? 0; after < index.newestMark;) {
+    const examined = this.#examinedOf(index);
+    while (examined.after < index.newestMark) {
+      const { after } = examined;
       const page = yield* readTables(() => (this.#isLive(index) ? this.#indexes.marksAfter(index, after) : NOTHING));
       const batch = new CleanupBatch();
-      for (const mark of yield* this.#absentAmong(page.marks, ({ record }) => record))
-        yield* batch.add(cleanupOfMark(index, mark));
+      const ofAbsent = new Set(yield* this.#absentAmong(page.marks, ({ record }) => record));
+      for (const mark of ofAbsent) yield* batch.add(cleanupOfMark(index, mark));
+      const ofPresent = page.marks.filter((mark) => !ofAbsent.has(mark));
+      for (const mark of yield* readTables(() => this.#ofLostEntries(index, ofPresent)))
+        yield* batch.add(cleanupOfLostEntry(index, mark));
       yield* batch.commit();
-      after = page.next ?? index.newestMark;
-      this.#examined.set(index.id, after);
+      examined.after = page.next ?? index.newestMark;
     }
+  }
+
+  /** Rule 6. */
+  #examinedOf({ id, marks }: Registration): Examined {
+    const known = this.#examined.get(id);
+    const examined = known !== undefined && marks < 2 * known.marksMin ? known : { after: 0, marksMin: marks };
+    examined.marksMin = Math.min(examined.marksMin, marks);
+    this.#examined.set(id, examined);
+    return examined;
+  }
+
+  /** The marks whose changed key is an entry that does not name their record. */
+  #ofLostEntries(index: Registration, marks: readonly IndexMark[]): IndexMark[] {
+    const keys = this.#keys.without(undefined);
+    const lost: IndexMark[] = [];
+    overlap(marks, (mark) => {
+      if (equalBytes(mark.changedKey, mark.record)) return;
+      const holder = keys.get(mark.changedKey)?.value;
+      if (holder === undefined || !equalBytes(holder, holderOf(index, mark.record))) lost.push(mark);
+    });
+    return lost;
   }
 
   /** A client may end a registration during a pass. */
@@ -143,6 +206,14 @@ function cleanupOfOrphan({ marker }: Registration, { record, entry, holder, isMa
       { type: 'drop-orphan', ...orphan },
       { type: 'delete-entry', key: entry, holder },
     ],
+  };
+}
+
+/** Rule 5. An uncovered put that gives the entry back renews the mark. */
+function cleanupOfLostEntry({ marker }: Registration, { sequence, record, changedKey }: IndexMark): Cleanup {
+  return {
+    check: { type: 'unlisted', key: record, marker, entry: changedKey },
+    operations: [{ type: 'unmark', key: changedKey, marker, record, sequence }],
   };
 }
 

@@ -1,7 +1,7 @@
 /** The leaders' sweep of indexes, on whole nodes. */
 import { encodeRestoreMarker, NO_KEY } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
-import { grant, leased, step, ttl } from '@kvorum/test-support/core/rig';
+import { grant, leased, revoke, step, ttl } from '@kvorum/test-support/core/rig';
 import { b } from '@kvorum/test-support/core/values';
 import { covering, MARKER, SweepRig } from './sweep-rig.ts';
 
@@ -145,7 +145,53 @@ it('drops the marks of absent records with their entries, and keeps those of pre
   expect([rig.indexEntries, rig.backlog.marks]).toEqual([[], 1]);
 });
 
+describe('without a client that settles', () => {
+  it('the marks of the entries that a record has left do not pile up', () => {
+    const rig = new SweepRig(4);
+    rig.write([step.put('b/r', '0'), step.put(`${MARKER}0`, 'r')]);
+    // A client of release 0.7 moves the entry with each update.
+    for (let at = 1; at <= 30; at += 1)
+      rig.write([step.put('b/r', `${at}`), step.delete(`${MARKER}${at - 1}`), step.put(`${MARKER}${at}`, 'r')]);
+    rig.drain();
+    expect(rig.indexEntries).toEqual(['30=r']);
+    expect(rig.backlog.marks).toBeOneOf([1, 2]);
+  });
+
+  it('the marks of records that are removed after the sweep has seen them do not pile up', () => {
+    const rig = new SweepRig(4);
+    for (const name of names(40)) {
+      rig.write([step.put(`b/${name}`, 'v')]);
+      rig.write([step.put(MARKER + name, name)]);
+      rig.cluster.run(300);
+      rig.run({ type: 'delete', key: b(`b/${name}`) });
+    }
+    rig.drain();
+    expect(rig.backlog.marks).toBeLessThan(10);
+  });
+
+  it('the lists that the end of a lease has left are released', () => {
+    const rig = new SweepRig(1);
+    const entries = names(1000).map((position) => b(MARKER + position));
+    const covers = [{ marker: b(MARKER), entries }];
+    rig.everywhere(grant(1, 60_000));
+    for (const name of NAMES) rig.write([{ ...step.put(`b/${name}`, 'v', leased(1)), covers }]);
+    rig.everywhere(revoke(1));
+    expect(rig.backlog.marks).toBe(3);
+    expectNothingLeft(rig);
+  });
+});
+
 describe('a registration whose marker is gone', () => {
+  it("ends even if the marker's partition has none", () => {
+    const rig = new SweepRig(4);
+    rig.run({ type: 'delete', key: b(MARKER) });
+    rig.drain();
+    const other = rig.groups.find((group) => group !== rig.groupOf(b(MARKER)));
+    rig.run({ type: 'index-register', key: b(MARKER) }, other);
+    rig.drain();
+    expect(rig.backlog.registrations).toBe(0);
+  });
+
   it.each([1, 4])('ends in all %i partitions, with its lists, marks and orphans', (partitions) => {
     const rig = filled(partitions);
     rig.write([step.put('b/unaware', 'v'), step.delete('b/r0'), step.delete('b/r1'), step.delete(MARKER)]);
