@@ -23,7 +23,7 @@ export type ErrorReason =
   | 'request-size'
   /** The request reads or returns too many bytes. Read fewer keys at once. */
   | 'result-size'
-  /** The cluster cannot hold more tokens, quotas or prefixes with history settings. Remove unused ones. */
+  /** The cluster cannot hold more tokens, quotas, indexes or prefixes with history settings. Remove unused ones. */
   | 'table-full'
   /** A limit on leases, lock claims or the keys of a lease is reached. */
   | 'leases'
@@ -81,7 +81,11 @@ export const reasonRules: readonly ReasonRule[] = [
     code: 'too-large',
     texts: [/^the (?:transaction returns|request reads or returns|values have) more than /],
   },
-  { reason: 'table-full', code: 'too-large', texts: [/^the token table /, /^there are \d+ (?:quotas|prefixes) /] },
+  {
+    reason: 'table-full',
+    code: 'too-large',
+    texts: [/^the token table /, /^there are \d+ (?:quotas|prefixes) /, /^the index cannot be registered/],
+  },
   { reason: 'leases', code: 'limit-exceeded', texts: [/^a partition has at most \d+ leases/] },
   { reason: 'watches', code: 'limit-exceeded', texts: [/^the connection has reached its limit of \d+ watches/] },
 ];

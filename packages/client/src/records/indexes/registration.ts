@@ -1,5 +1,11 @@
-/** Registers an index in every partition, so that the servers mark the writes that do not cover it. Stateless. */
+/**
+ * Registers an index in every partition, so that the servers mark the writes that do not cover it. Stateless.
+ *
+ * Only the marker's partition notices that the marker is deleted, and it then ends the other registrations. It
+ * therefore registers first and unregisters last, so that a client which stops in between leaks nothing.
+ */
 import type { GroupId } from '@kvorum/common';
+import { groupOfKey, KvorumError } from '@kvorum/common';
 import type {
   IndexMarksAnswer,
   IndexRegisterCommand,
@@ -34,7 +40,11 @@ export function readRegistration(source: KeySource, index: StoredIndex): Promise
  */
 export async function register(source: KeySource, index: StoredIndex): Promise<Registration | undefined> {
   const command = { type: 'index-register', key: keyBytes(index.marker) } as const;
-  const registration = await collect(source, (group) => send(source, command, group));
+  const registerIn = (group: GroupId) => send(source, command, group).catch(unlessNoRoom);
+  const home = groupOfKey(source.layout, command.key);
+  const atHome = await registerIn(home);
+  const registration =
+    atHome && (await collect(source, async (group) => (group === home ? atHome : registerIn(group))));
   if (registration !== undefined) return registration;
   // The other partitions would collect marks that nobody needs.
   await unregister(source, index.marker);
@@ -53,7 +63,10 @@ export async function verify(source: KeySource, index: StoredIndex, registration
 
 export async function unregister(source: KeySource, marker: string): Promise<void> {
   const command = { type: 'index-unregister', key: keyBytes(marker) } as const;
-  await Promise.all(dataGroups(source.layout).map((group) => send(source, command, group)));
+  const home = groupOfKey(source.layout, command.key);
+  const others = dataGroups(source.layout).filter((group) => group !== home);
+  await Promise.all(others.map((group) => send(source, command, group)));
+  await send(source, command, home);
 }
 
 /** Reads a page of a partition's marks above the sequence number `after`. */
@@ -93,6 +106,12 @@ async function send(
   const result = resultIn((await context.submit(command, options, undefined, group)).reply);
   if (result.type !== 'index-registered') throw unexpected(result);
   return result.state;
+}
+
+/** A partition whose nodes are out of memory refuses the command. */
+function unlessNoRoom(error: unknown): undefined {
+  if (error instanceof KvorumError && error.reason === 'table-full') return undefined;
+  throw error;
 }
 
 /** The clients that have warned. One that has reached the limit may have thousands of further indexes. */

@@ -7,7 +7,7 @@
  *    others leave.
  * 3. A host's shares also hold while it is down, because it must catch up. Its report of full memory does not.
  * 4. The size of leases is an estimate, so it is held only against a host that is down or has a smaller share than this
- *    node. Otherwise the measured memory decides.
+ *    node. Otherwise the measured memory decides. The registrations of indexes count as leases here.
  *
  * State: the last report of each node, and the limits that followed from them in the last heartbeat round. Invariant: a
  * limit reaches the applied state only through a log entry.
@@ -24,7 +24,7 @@ type Report = PeerMessageOf<'memory'>;
 export interface ProcessMemory {
   /** Whether the process has used it up. */
   readonly isFull: boolean;
-  /** The most that the leases of all replicas may take. */
+  /** The most that the leases and the registered indexes of all replicas may take. */
   readonly leaseBytesMax: number;
 }
 
@@ -43,7 +43,7 @@ interface GroupLimits {
   /** The limits that the leader writes into its entries; see `EntryHeader`. */
   readonly keptReplyBytesMax: number | undefined;
   readonly sessionBytesMax: number | undefined;
-  /** A host that has no memory for further leases. */
+  /** A host that has no memory for further leases or registrations. */
   readonly fullHost: NodeId | undefined;
 }
 
@@ -91,9 +91,10 @@ export class MemberBudgets {
     const replicas = [...this.#host.replicas.values()].filter(({ group }) => group !== METADATA_GROUP);
     if (replicas.length === 0) return;
     const own = this.#report(replicas);
-    const meanOf = (figure: 'sessionBytes' | 'leaseBytes'): number =>
-      replicas.reduce((sum, { logState }) => sum + (logState?.[figure] ?? 0), 0) / replicas.length;
-    const [sessionBytes, leaseBytes] = [meanOf('sessionBytes'), meanOf('leaseBytes')];
+    const meanOf = (figure: (state: NonNullable<GuardedReplica['logState']>) => number): number =>
+      replicas.reduce((sum, { logState }) => sum + (logState ? figure(logState) : 0), 0) / replicas.length;
+    const sessionBytes = meanOf((state) => state.sessionBytes);
+    const leaseBytes = meanOf((state) => state.leaseBytes + (state.coordination?.indexes.bytes ?? 0));
     for (const replica of replicas) {
       let shareBytes = Infinity;
       let fullHost: NodeId | undefined;

@@ -8,8 +8,8 @@
  *    without those messages.
  * 3. A short command can write much, which shows only when it is applied. So replicas then also wait before they apply
  *    entries, and take turns.
- * 4. While memory is full, a group with many leases or large kept replies refuses the commands that add to them. For
- *    leases, the memory of every host counts (member-budgets.ts).
+ * 4. While memory is full, a group with many leases, many registered indexes or large kept replies refuses the
+ *    commands that add to them. For leases and indexes, the memory of every host counts (member-budgets.ts).
  * 5. The metadata group is exempt.
  *
  * State: the groups that wait under rules 2 and 3, and those that go next. Invariant: while a group waits, a flush or a
@@ -40,7 +40,7 @@ const SMALL_REQUEST_BYTES = 4096;
  */
 const LARGE_SHARE = 1 / 2;
 const SMALL_SHARE = 2;
-/** The size of all groups' leases below which they are not what has filled the memory. */
+/** The size of all groups' leases, or registrations, below which they are not what has filled the memory. */
 const LEASE_BYTES_MIN = 4 * 1024 * 1024;
 /** The fraction of `keptReplyBytesPerNodeMax` up to which a group's kept replies are not what has filled the memory. */
 const KEPT_REPLY_SHARE = 1 / 4;
@@ -49,6 +49,8 @@ const KEPT_REPLY_SHARE = 1 / 4;
  * hold.
  */
 const FEW_LEASES = 64;
+/** The same for the memory of a token's registrations. */
+const FEW_REGISTRATION_BYTES = 64 * 1024;
 
 export class MemoryGuard {
   readonly #host: MemoryGuardHost;
@@ -76,7 +78,10 @@ export class MemoryGuard {
       const remedy = this.#remedyFor(cursor, replica, request.principal);
       if (remedy === undefined) continue;
       const node = fullHost === undefined ? 'the leader' : `member ${nodeName(fullHost)}`;
-      return refusal('busy', `${node} of group ${group} is out of memory; ${remedy}, or raise --memory`);
+      const message = `${node} of group ${group} is out of memory; ${remedy}, or raise --memory`;
+      // An index works without a registration, so its client must not wait for one.
+      if (cursor.type === 'index-register') return refusal('too-large', `the index cannot be registered: ${message}`);
+      return refusal('busy', message);
     }
     return undefined;
   }
@@ -120,6 +125,12 @@ export class MemoryGuard {
   #remedyFor(cursor: CommandCursor, { logState }: Pick<GuardedReplica, 'logState'>, principal = 0): string | undefined {
     if (cursor.type === 'put' || cursor.type === 'add' || logState === undefined) return undefined;
     const { replicas, limits, memory } = this.#host;
+    if (cursor.type === 'index-register') {
+      const indexes = logState.coordination?.indexes;
+      if (indexes === undefined || indexes.registrationOf(cursor.decode().key) !== undefined) return undefined;
+      const isModest = principal !== 0 && indexes.bytesHeldBy(principal) < FEW_REGISTRATION_BYTES;
+      return !isModest && indexes.bytes * replicas.size > LEASE_BYTES_MIN ? 'drop unused indexes' : undefined;
+    }
     if (addsToLeases(cursor)) {
       const isModest = principal !== 0 && logState.coordination?.leases.hasFewerThan(FEW_LEASES, principal) === true;
       return !isModest && logState.leaseBytes * replicas.size > LEASE_BYTES_MIN ? 'end leases and locks' : undefined;

@@ -108,3 +108,24 @@ it('marks a host as full by the estimated lease size only if it is down or has a
   expect(fullHostWith(MIB)).toBe(2);
   expect(budgets.partBytesMax).toBe(MIB);
 });
+
+it("counts the registered indexes against a smaller host's memory for leases", () => {
+  const logState = { leaseBytes: MIB / 2, coordination: { indexes: { bytes: 0 } } };
+  const host = {
+    self: 1,
+    isAlive: () => true,
+    settings: settingsWith({}),
+    replicas: new Map([[1, { group: 1, hosts: [1, 2], logState }]]),
+    quietRounds: { isQuiet: false },
+    layout: () => ({ groups: [], nodes: [{ id: 1 }, { id: 2 }] }),
+    send: vi.fn(),
+  };
+  const budgets = new MemberBudgets(host as never, { isFull: false, leaseBytesMax: 9 * MIB });
+  budgets.onReport(2, { type: 'memory', sessionBytes: MIB, leaseBytes: MIB, partBytes: MIB, isFull: false });
+  const fullHostWith = (bytes: number): number | undefined => {
+    logState.coordination.indexes.bytes = bytes;
+    budgets.onHeartbeatRound();
+    return budgets.limitsOf(1)?.fullHost;
+  };
+  expect([0, MIB].map(fullHostWith)).toEqual([undefined, 2]);
+});

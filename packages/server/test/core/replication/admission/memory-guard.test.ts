@@ -1,5 +1,6 @@
 import type { Command } from '@kvorum/common';
-import { defaultLimits, encodeCommands, NO_EXPIRY } from '@kvorum/common';
+import { defaultLimits, encodeCommands, encodeUtf8, NO_EXPIRY } from '@kvorum/common';
+import { reasonOf } from '@kvorum/common/internal';
 import { expect, test, vi } from 'vitest';
 import { execute, grant, revoke, Rig } from '@kvorum/test-support/core/rig';
 import type { LogState } from '../../../../src/core/replication/applied-view.ts';
@@ -110,4 +111,18 @@ test('full memory refuses a new lease to a token that holds 64, but not to one t
   expect([0, 7, 8].map(codeOf)).toEqual(['busy', 'busy', undefined]);
   group.run(revoke(1), 7);
   expect(codeOf(7)).toBeUndefined();
+});
+
+test('full memory refuses a new index to a token that has registered many, with a code that ends its wait', () => {
+  const [{ host, guard }, group] = [rig(), new Rig()];
+  const register = (bucket: number): Command => ({ type: 'index-register', key: encodeUtf8(`${bucket}#index#ua,`) });
+  const replica = { logState: { leaseBytes: 0, coordination: group.state.coordination } };
+  const reasonFor = (bucket: number, principal: number) => {
+    const refused = guard.refusalOf(replica, { ...execute([register(bucket)]), group: 1, principal });
+    return refused && reasonOf(refused);
+  };
+  for (let bucket = 1; bucket <= 1024; bucket += 1) group.run(register(bucket), 7);
+  expect(reasonFor(0, 7)).toBeUndefined();
+  host.memory.isFull = true;
+  expect([reasonFor(0, 7), reasonFor(1, 7), reasonFor(0, 8)]).toEqual(['table-full', undefined, undefined]);
 });
