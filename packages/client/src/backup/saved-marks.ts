@@ -7,12 +7,13 @@
  * client one read.
  */
 import type { GroupId, Layout, TransactionOperation } from '@kvorum/common';
-import { groupOfKey, NO_KEY } from '@kvorum/common';
-import type { IndexListAnswer, IndexListQuery, IndexMarksAnswer, IndexMarksQuery } from '@kvorum/common/internal';
-import { dataGroups, supports } from '@kvorum/common/internal';
+import { groupOfKey } from '@kvorum/common';
+import type { IndexListQuery, IndexMarksAnswer, IndexMarksQuery } from '@kvorum/common/internal';
+import { dataGroups } from '@kvorum/common/internal';
 import type { Execute } from '../calls/boundary/command-scope.ts';
 import type { MarksBlock, SavedMarks } from '../core/backup-blocks.ts';
-import { hasLog } from '../core/data-path/admission.ts';
+import type { ListedIndex } from '../records/indexes/list-indexes.ts';
+import { listIndexes } from '../records/indexes/list-indexes.ts';
 
 /** Sends the query to the group, and resolves with its answer. */
 export type AskGroup = (group: GroupId, query: IndexListQuery | IndexMarksQuery) => Promise<unknown>;
@@ -20,29 +21,13 @@ export type AskGroup = (group: GroupId, query: IndexListQuery | IndexMarksQuery)
 /** A transaction of this many marks fits the limits, even with the longest keys. */
 const MARKS_PER_COMMAND_MAX = 500;
 
-/** An index that has marks in a group. */
-interface MarkedIndex {
-  readonly group: GroupId;
-  readonly marker: Uint8Array;
-}
-
-export async function listMarkedIndexes(layout: Layout | undefined, ask: AskGroup): Promise<MarkedIndex[]> {
-  if (layout === undefined || !supports(layout, 'indexes') || !hasLog(layout)) return [];
-  const listIn = async (group: GroupId): Promise<MarkedIndex[]> => {
-    const marked: MarkedIndex[] = [];
-    for (let key: Uint8Array | undefined = NO_KEY; key !== undefined;) {
-      const { indexes, next } = (await ask(group, { type: 'index-list', key })) as IndexListAnswer;
-      for (const { marker, marks } of indexes) if (marks > 0) marked.push({ group, marker });
-      key = next;
-    }
-    return marked;
-  };
-  return (await Promise.all(dataGroups(layout).map(listIn))).flat();
+export async function listMarkedIndexes(layout: Layout | undefined, ask: AskGroup): Promise<ListedIndex[]> {
+  return (await listIndexes(layout, ask)).filter(({ marks }) => marks > 0);
 }
 
 /** Yields the marks of these indexes, a page at a time. */
 export async function* readMarks(
-  indexes: readonly MarkedIndex[],
+  indexes: readonly ListedIndex[],
   ask: AskGroup,
 ): AsyncGenerator<MarksBlock, void, undefined> {
   for (const { group, marker } of indexes) {

@@ -14,6 +14,7 @@ import {
 import type { Submitted } from '../core/procedures/requests.ts';
 import { badArgument, badRequest, checkFlag, keyBytes, rangeBytes } from '../calls/options/arguments.ts';
 import { awaitErasure } from './await-erasure.ts';
+import { awaitIndexSweep } from './await-index-sweep.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 import type { PurgeOptions } from './purge.ts';
 import type { ClusterContext } from '../cluster/status/survey.ts';
@@ -29,7 +30,8 @@ import { forgetRestoredFields } from './restore-notes.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
 
 const PURGED = 'the values are purged, and the nodes go on erasing them';
-const PAGES_REMAIN = 'the changes are purged, but deleted Redis collections may remain, so repeat the call';
+const DELETED_REMAIN =
+  'the changes are purged, but deleted collections or index entries may remain, so repeat the call';
 
 export function historyAdministration(
   context: ClientContext,
@@ -61,10 +63,10 @@ export function historyAdministration(
         ? { type: 'purge', key: range.start, end: range.end }
         : { ...READ_HISTORY_POLICY, purges: true };
       // The nodes erase only what was freed before the purge. A failure to free must not keep the changes readable.
-      const freeing = freePurgedPages(context, range, options);
+      const freeing = freeBeforePurge(context, range, options);
       await Promise.allSettled([freeing]);
       const replies = await sendToAll(context, command, options);
-      await afterWrite(PAGES_REMAIN, () => freeing);
+      await afterWrite(DELETED_REMAIN, () => freeing);
       const readSettings = () => sendToAll(context, READ_HISTORY_POLICY, options);
       const settings = settingsOf(range ? await afterWrite(PURGED, readSettings) : replies);
       if (waits === false) return settings;
@@ -75,7 +77,7 @@ export function historyAdministration(
   };
 }
 
-async function freePurgedPages(
+async function freeBeforePurge(
   context: ClientContext,
   range: KeyRange | undefined,
   options: ClusterOptions,
@@ -83,6 +85,8 @@ async function freePurgedPages(
   // This read needs the role admin, so a purge that will be refused frees nothing.
   await context.submit(READ_HISTORY_POLICY, options, undefined, (await context.dataGroups(options))[0]);
   await freeDeleted(context, options, range);
+  // Only the purge of all keys erases the names of keys.
+  if (range === undefined) await awaitIndexSweep(context, options);
 }
 
 /**

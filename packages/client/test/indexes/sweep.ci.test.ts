@@ -2,6 +2,7 @@
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { Client } from '../../src/index.ts';
+import { collect } from '../shared-cluster.ts';
 import { entriesOf, indexes, schema } from './support.ts';
 
 const NAMES = Array.from({ length: 12 }, (_, at) => `user${at}`);
@@ -43,6 +44,14 @@ describe.each([1, 4])('with %i partitions', async (partitions) => {
     await fill('leased', { lease });
     await lease.revoke();
     await expectNothingLeft('leased');
+  });
+
+  it('a purge waits for the sweep, which would otherwise record indexed values after it', async () => {
+    await fill('purged');
+    await client.deletePrefix('purged/');
+    await client.cluster.purgeHistory({ wait: false });
+    expect(await leftOf(client, 'purged')).toEqual({ entries: [], backlog: 0 });
+    expect(await collect(client.history({ prefix: 'purged#index#' }))).toEqual([]);
   });
 
   it('the entries that an unaware writer has put go with their records, at the latest after a look-up', async () => {

@@ -1,0 +1,26 @@
+/** Lists the indexes that are registered in each partition, with their backlogs. Stateless. */
+import type { GroupId, Layout } from '@kvorum/common';
+import { NO_KEY } from '@kvorum/common';
+import type { IndexListAnswer, IndexListQuery } from '@kvorum/common/internal';
+import { dataGroups, supports } from '@kvorum/common/internal';
+import { hasLog } from '../../core/data-path/admission.ts';
+
+export type ListedIndex = IndexListAnswer['indexes'][number] & { readonly group: GroupId };
+
+/** `ask` sends the query to the group, and resolves with its answer. */
+export async function listIndexes(
+  layout: Layout | undefined,
+  ask: (group: GroupId, query: IndexListQuery) => Promise<unknown>,
+): Promise<ListedIndex[]> {
+  if (layout === undefined || !supports(layout, 'indexes') || !hasLog(layout)) return [];
+  const listIn = async (group: GroupId): Promise<ListedIndex[]> => {
+    const listed: ListedIndex[] = [];
+    for (let key: Uint8Array | undefined = NO_KEY; key !== undefined;) {
+      const { indexes, next } = (await ask(group, { type: 'index-list', key })) as IndexListAnswer;
+      for (const index of indexes) listed.push({ ...index, group });
+      key = next;
+    }
+    return listed;
+  };
+  return (await Promise.all(dataGroups(layout).map(listIn))).flat();
+}
