@@ -85,6 +85,16 @@ test('shows the setting of the leaders, and the node that leads all its partitio
   expect((await rig.view()).leaders).toEqual({ mode: 'single', preferred: 2, node: 3 });
 });
 
+test("shows the indexes' backlog of each group once, and only while there is one", async () => {
+  const rig = new Rig();
+  expect((await rig.view()).indexBacklog).toBeUndefined();
+  for (const node of [1, 2, 3]) rig.groupFields.set(node, { unsettledRecords: 5, orphanedEntries: 2 });
+  expect(await rig.view()).toMatchObject({
+    health: { level: 'healthy' },
+    indexBacklog: { unsettledRecords: 4 * 5, orphanedEntries: 4 * 2 },
+  });
+});
+
 describe('quotas', () => {
   const quota = (prefix: string, keys: number, isEstimate = false) => ({
     prefix,
