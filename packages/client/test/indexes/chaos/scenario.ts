@@ -34,6 +34,8 @@ export async function runIndexChaos(load: Load, seed: number): Promise<ChaosResu
   const complaints = await new Round(run, time, shadow, load)
     .play()
     .catch((error: Error) => [`threw ${error.stack}`])
+    // All clients of a process share the time slices, so a slice that never ended would stall the next run.
+    .finally(() => time.pass(1))
     .finally(() => time.stop());
   complaints.push(...agreement.complaints);
   const failure = complaints.length === 0 ? undefined : describeFailure(run, load, complaints);
