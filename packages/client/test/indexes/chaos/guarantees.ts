@@ -3,7 +3,7 @@
  * record.
  */
 import type { BucketEntry, KvorumError } from '../../../src/index.ts';
-import type { LookUp } from './look-ups.ts';
+import type { Answer, LookUp } from './look-ups.ts';
 import type { Program } from './programs.ts';
 import type { Change, Period, Timeline } from './timeline.ts';
 import type { Content, IndexName, User } from './users.ts';
@@ -19,7 +19,7 @@ export interface Call<Result = unknown> extends Period {
   readonly error?: KvorumError;
 }
 
-export type LookUpCall = Call<BucketEntry<User>[]> & { readonly lookUp: LookUp };
+export type LookUpCall = Call<Answer> & { readonly lookUp: LookUp };
 export type WriteCall = Call & {
   readonly write: Omit<Write, 'run' | 'changes'>;
   readonly keys: readonly string[];
@@ -57,11 +57,13 @@ export class Guarantees {
   #faultOfLookUp(call: LookUpCall): string | undefined {
     const { lookUp, result: found = [], error } = call;
     if (error !== undefined) return this.#isExcused(error, call) ? undefined : `failed: ${error.stack}`;
+    if (typeof found === 'number') return this.#faultOfCount(found, call);
     const answer = `returned [${found.map(({ key, version }) => `${key}@${version}`).join()}]`;
     const wrong = found.find((record) => !this.#mayMatch(record, call));
     if (wrong !== undefined) return `${answer}, but ${wrong.key} was no match`;
     // Each page is a call of its own, so a record that moves may be returned again.
-    if (lookUp.method !== 'pages' && new Set(found.map(({ key }) => key)).size < found.length)
+    const isPaged = lookUp.method === 'cursors' || lookUp.method === 'page';
+    if (!isPaged && new Set(found.map(({ key }) => key)).size < found.length)
       return `${answer}, which repeats a record`;
     const positions = found.map(({ key, value }) => `${lookUp.value ?? valuesOf(lookUp.index, value)[0]} ${key}`);
     const precedes = (a: string, b: string): boolean => (lookUp.options?.reverse === true ? a > b : a < b);
@@ -75,10 +77,21 @@ export class Guarantees {
       return found.length === 0 && holders.length > 0 ? `${answer}, and missed ${holders.join()}` : undefined;
     }
     const end = found.length === lookUp.options?.limit ? positions.at(-1) : undefined;
-    const missed = (lookUp.value === undefined ? VALUES[lookUp.index] : [lookUp.value])
+    const missed = valuesAskedBy(lookUp)
       .flatMap((value) => this.#holders(lookUp.index, value, call).map((key) => `${value} ${key}`))
       .filter((position) => !positions.includes(position) && (end === undefined || precedes(position, end)));
     return missed.length > 0 ? `${answer}, and missed ${missed.join()}` : undefined;
+  }
+
+  /** A count may include invalid records. */
+  #faultOfCount(count: number, call: LookUpCall): string | undefined {
+    const { index } = call.lookUp;
+    const values = valuesAskedBy(call.lookUp);
+    const mayCount = ({ content }: Change): boolean =>
+      content === 'invalid' || valuesOf(index, content).some((value) => values.includes(value));
+    const most = KEYS.filter((key) => this.#during(key, call).some(mayCount)).length;
+    const least = call.isGuaranteed ? new Set(values.flatMap((value) => this.#holders(index, value, call))).size : 0;
+    return count < least || count > most ? `returned ${count}, and not ${least} to ${most}` : undefined;
   }
 
   #mayMatch({ key, version, value }: BucketEntry<User>, call: LookUpCall): boolean {
@@ -163,6 +176,7 @@ export class Guarantees {
   }
 }
 
+const valuesAskedBy = ({ index, value }: LookUp): string[] => (value === undefined ? VALUES[index] : [value]);
 const emailOf = (content: Content): string | undefined => valuesOf('email', content)[0];
 const stampOf = (content: Content): number | undefined => (typeof content === 'object' ? content.stamp : undefined);
 const changesEmail = ({ content, before }: Change & { before: Content }) => emailOf(content) !== emailOf(before);

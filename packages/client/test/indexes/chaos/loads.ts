@@ -11,6 +11,8 @@ export interface Load {
   readonly destroysEntries?: true;
   /** Whether a backup from the middle of the round replaces the data at its end. */
   readonly restores?: true;
+  /** Whether an operator drops an index and builds it again, beside the writers and the fault. */
+  readonly rebuilds?: true;
 }
 
 const covering = ['covering', bucketWrites] as const;
@@ -32,4 +34,5 @@ export const loads: readonly Load[] = [
   { name: 'releases', writers: [reindexing, lastRelease, plain] },
   { name: 'damage', writers: [covering, covering, ['plain', [...bucketWrites, ...damage]]], destroysEntries: true },
   { name: 'restore', writers: [covering, ['knows-tags', bucketWrites], plain], destroysEntries: true, restores: true },
+  { name: 'rebuild', writers: [covering, ['knows-tags', bucketWrites], plain], destroysEntries: true, rebuilds: true },
 ];

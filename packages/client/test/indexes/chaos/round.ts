@@ -23,7 +23,7 @@ import { StoredBucket } from './stored-bucket.ts';
 import type { User } from './users.ts';
 import { KEYS, VALUES } from './users.ts';
 import type { Write } from './writes.ts';
-import { put, reindex } from './writes.ts';
+import { put, rebuild, reindex } from './writes.ts';
 
 const STRIKES: readonly Strike[] = [
   'crash',
@@ -87,11 +87,12 @@ export class Round {
     ];
     await this.#build(founder);
     await this.#passUnsteadily(400);
+    const rebuilt = this.#load.rebuilds && this.#write(this.#start('covering'), rebuild);
     await this.#strike();
     const backup = this.#load.restores && collect(this.#start('plain').client.backup());
     await this.#passUnsteadily(400);
     this.#isEnding = true;
-    await this.#time.until(Promise.all(loops));
+    await this.#time.until(Promise.all([...loops, rebuilt]));
     if (backup) await this.#time.until(this.#restore(backup));
     await this.#rest([readers[0]!, this.#start('covering')]);
     await this.#time.until(Promise.all(this.#programs.map(({ client }) => client.close())));

@@ -3,10 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { LEASE_TTL_MS_MIN } from '@kvorum/common';
 import type { RandomStream } from '../../../../../simulations/src/world/random-stream.ts';
 import type { Client, IndexedBucket } from '../../../src/index.ts';
+import { UniqueViolationError } from '../../../src/index.ts';
 import { collect } from '../../shared-cluster.ts';
 import { entriesOf } from '../support.ts';
 import type { User } from './users.ts';
-import { KEYS } from './users.ts';
+import { INDEX_NAMES, KEYS } from './users.ts';
 
 export interface Arguments {
   readonly client: Client;
@@ -133,6 +134,22 @@ export const revertPrefix: Write = {
 };
 
 export const reindex: Write = { name: 'reindex', changes: none, run: ({ users }) => users.reindex() };
+
+/** Drops an index and builds it again. It deletes the duplicates that would keep a unique index unbuilt. */
+export const rebuild: Write = {
+  name: 'drop and rebuild',
+  changes: all,
+  run: async ({ client, users, random }) => {
+    await client.bucket(users.name, { indexes: {} }).reindex({ drop: [random.pick(INDEX_NAMES)] });
+    await sleep(random.int(0, 50));
+    for (;;) {
+      const outcome = await users.reindex().catch((error: unknown) => error);
+      if (!(outcome instanceof Error)) return;
+      if (!(outcome instanceof UniqueViolationError)) throw outcome;
+      for (const { key } of outcome.duplicates) await users.delete(key);
+    }
+  },
+};
 
 function toEntry(name: string, run: (entry: string, given: Arguments) => Promise<unknown>): Write {
   return {
