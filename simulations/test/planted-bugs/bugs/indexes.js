@@ -4,8 +4,9 @@ const chaos = (load) => ({
   file: 'packages/client/test/indexes/index-chaos.ci.test.ts',
   title: `indexes keep their invariants: ${load}`,
 });
-/** For a rule that matters only within a few milliseconds, which random runs rarely hit. */
+/** For a rule that matters only within a few milliseconds or in a rare state, which random runs seldom hit. */
 const scripted = (title) => ({ file: 'packages/server/test/core/state/coordination/indexes.test.ts', title });
+const swept = (title) => ({ file: 'packages/server/test/core/features/indexes/sweep.ci.test.ts', title });
 
 function mutant(name, wrong, test, ...edits) {
   const named = edits.map(([at, find, replace]) => ({ at, find, replace }));
@@ -29,6 +30,18 @@ export const indexBugs = [
     'coverageOf(change)?.entries',
     'undefined',
   ]),
+  mutant(
+    'index-put-keeps-mark',
+    "Rule 2: a covering put leaves the record's mark.",
+    scripted('go at the revision of a covering put, which removes the mark'),
+    ['IndexRules.#changeRecord', 'this.#indexes.unmark(index, key, key);', ';'],
+  ),
+  mutant(
+    'index-cover-keeps-list',
+    'Rule 2: the operation cover does not replace the entry list.',
+    scripted('replaces the list and removes the mark, but keeps the version'),
+    ['IndexRules.#operate', 'this.#replaceList(index, key, operation.entries)', '[]'],
+  ),
   mutant('index-release-ignores-holder', 'Rule 3: a released entry is deleted, whomever it names.', chaos('covered'), [
     'ReleasedEntries.dispose',
     'found === undefined || !equalBytes(found.value, holder)',
@@ -39,6 +52,18 @@ export const indexBugs = [
     '!isLocal || this.#isLocked(entry)',
     'this.#isLocked(entry)',
   ]),
+  mutant(
+    'index-release-ignores-lock',
+    'Rule 3: an entry that an intent has locked is deleted.',
+    scripted('become orphans if one is locked'),
+    ['ReleasedEntries.dispose', '!isLocal || this.#isLocked(entry)', '!isLocal'],
+  ),
+  mutant(
+    'index-release-ignores-restore',
+    'Rule 3: a released entry is deleted during a restore.',
+    scripted('become orphans during a restore, which the sweep may not delete yet'),
+    ['Keyspace.#deleterAt', 'this.restore.isUnfinished', 'false'],
+  ),
   mutant('index-lost-entry-unmarked', 'Rule 4: the record of a destroyed entry gets no mark.', chaos('damage'), [
     'IndexRules.#handoversOf',
     'add(before, false);',
@@ -49,6 +74,18 @@ export const indexBugs = [
     'add(after, true);',
     ';',
   ]),
+  mutant(
+    'index-given-entry-unlisted',
+    "Rules 4 and 5: an entry that needs no mark does not join its record's list.",
+    scripted('joins the list of a record that the same command marks, and so ends with it'),
+    ['IndexRules.apply', '!this.#relist(handover)', 'false'],
+  ),
+  mutant(
+    'index-stays-verified',
+    'An index stays verified after a fence or a recovery.',
+    scripted('is no longer verified after a recovery, or without its marker'),
+    ['IndexTable.distrustAll', ', isVerified: false', ''],
+  ),
   mutant(
     'index-intent-unannounced',
     'An intent leaves its marks only when it finishes.',
@@ -81,6 +118,12 @@ export const indexBugs = [
     ['SweepPass.#dropMarksOf', 'yield* this.#absentAmong(page.marks, ({ record }) => record)', 'page.marks'],
     ['cleanupOfMark', "{ type: 'version', key: record, version: 0 }", 'undefined'],
   ),
+  mutant(
+    'sweep-keeps-registration',
+    'The sweep does not end a registration whose marker is gone.',
+    swept('ends in all 4 partitions, with its lists, marks and orphans'),
+    ['SweepPass.#lostMarkers', '!hasMarker &&', 'false &&'],
+  ),
 
   // Settling.
   mutant('look-up-unsettled', 'A look-up does not settle.', chaos('unaware'), [
@@ -98,6 +141,15 @@ export const indexBugs = [
     'settled?.holders.get(entryKey) ?? []',
     '[]',
   ]),
+  mutant(
+    'claim-trusts-first-read',
+    'A claim relies on its first read of the entry, although a newer mark has come.',
+    {
+      file: 'packages/client/test/indexes/covering-writes.test.ts',
+      title: 'refuses a value whose holder is repaired, and loses its entry again, during the settling',
+    },
+    ['LookUp.catchUpDuring', '!this.#hasMetNewMarks', 'true'],
+  ),
   mutant('direct-put-ignores-marks', 'A put in one request does not check for newer marks.', chaos('unaware'), [
     'DirectPuts.plan',
     'known && newestMark',
