@@ -192,6 +192,38 @@ describe('a bucket in several partitions', () => {
     await expect(claim).rejects.toMatchObject(taken('ben', holder));
   });
 
+  it("finds a record whose mark moves from its entry's partition to its own during the settling", async () => {
+    const options = { indexes: { email: indexes.email } };
+    const users = client.bucket('moved', options);
+    const entry = 'moved#index#uemail,sa,';
+    const groupOf = (key: string) => groupOfKey(client.context().core.layout, Buffer.from(key));
+    const duplicate = ['a', 'b', 'c', 'd'].find((key) => groupOf(`moved/${key}`) !== groupOf(entry))!;
+    await users.put(duplicate, user('a'));
+    await client.delete(entry);
+
+    await using reader = await cluster.connect();
+    const context = reader.context();
+    const submit = context.submit.bind(context);
+    const early: Promise<unknown>[] = [];
+    let race: Promise<unknown> | undefined;
+    const repair = async () => {
+      // The record's group answers the look-up and the settler before the entry's group answers the settler.
+      await expect.poll(() => early.length).toBe(2);
+      await Promise.all(early);
+      await client.bucket('moved').put('thief', user('a'));
+      await client.put(entry, 'thief');
+      await expect(users.reindex()).rejects.toMatchObject({ duplicates: [{ key: duplicate }] });
+      await users.delete('thief');
+    };
+    context.submit = async (operation, callOptions, level, group) => {
+      if (operation.type === 'index-marks' && group === groupOf(entry)) await (race ??= repair());
+      const reply = submit(operation, callOptions, level, group);
+      if (operation.type === 'index-marks' && group === groupOf(`moved/${duplicate}`)) early.push(reply);
+      return reply;
+    };
+    expect(await reader.bucket('moved', options).index('email').get('a')).toMatchObject({ key: duplicate });
+  });
+
   it('is cleared of the entries that an unaware writer has put', async () => {
     const users = client.bucket('imported', { indexes });
     await users.put('first', {});

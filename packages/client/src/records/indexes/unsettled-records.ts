@@ -97,9 +97,16 @@ export async function readMarkedSince(
   read: States,
   take: (records: MarkedRecord[]) => Promise<void>,
 ): Promise<States> {
-  const reached = new Map<GroupId, IndexState>();
-  for await (const records of markedSince(source, index, read, reached)) await take(records);
-  return reached;
+  const passFrom = async (states: States): Promise<States> => {
+    const reached = new Map<GroupId, IndexState>();
+    for await (const records of markedSince(source, index, states, reached)) await take(records);
+    return reached;
+  };
+  const first = await passFrom(read);
+  // The repair of a duplicate replaces a mark in its entry's group with one in its own. A pass misses both if it reads
+  // the second group before that, and the first group afterwards.
+  const hasNewMarks = [...first].some(([group, state]) => state.newestMark > lastMarkRead(read.get(group), state));
+  return first.size > 1 && hasNewMarks ? passFrom(first) : first;
 }
 
 /** Yields the repair of every record that is marked throughout the iteration, with the value that sizes its batch. */
