@@ -156,7 +156,7 @@ describe.each([1, 4] as const)('with %i partitions', (partitions) => {
     for (const key of ['ada', 'ben', 'cy']) await users.put(key, { email: key, team: 'x' });
     await client.put(`${name}/ben`, 'no JSON');
     expect(await keysOf(team.getAll('x'))).toEqual(['ada', 'cy']);
-    expect(warnings).toEqual([expect.stringMatching(/"team".*\/ben".*replace or delete/)]);
+    expect(warnings).toEqual([expect.stringMatching(/"team".*\/ben".*replace the record with put\(\), or delete it/)]);
     expect(await keysOf(email.scan({ from: 'b' }))).toEqual(['cy']);
     expect(await team.page({ limit: 2 })).toMatchObject({ records: [{ key: 'ada' }, { key: 'cy' }] });
     expect(await team.count()).toBe(2);
