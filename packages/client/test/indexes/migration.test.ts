@@ -51,6 +51,21 @@ describe('the registration of an index', () => {
     expect((await registrationOf(client, users)).states).toEqual(['verified']);
   });
 
+  it('leaves no entry of a record that an unaware writer changes or deletes during the run', async () => {
+    const users = client.bucket('raced', { schema, indexes });
+    for (const key of ['ada', 'ben', 'eve']) await users.put(key, { email: key, team: 'x' });
+    await forgetRegistrations(client, users);
+    const plain = client.bucket('raced');
+    await users.reindex({
+      async onProgress({ phase }) {
+        if (phase !== 'checking') return;
+        await plain.put('ada', { email: 'new', team: 'y' });
+        await plain.delete('ben');
+      },
+    });
+    await eventually(async () => expect(await entriesOf(client, 'raced')).toHaveLength(4));
+  });
+
   it('includes an unaware write between the check for an empty bucket and the registration', async () => {
     let written: Promise<unknown> | undefined;
     const other = await cluster.connect();

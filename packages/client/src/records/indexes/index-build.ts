@@ -41,6 +41,8 @@ export class IndexBuild {
   readonly #isRestoring: boolean;
   readonly #differences = new EntryDifferences();
   readonly #duplicates = new Map<string, IndexDuplicate>();
+  /** The entries that the run has found, less those that it has listed. Undefined if all entries have lists. */
+  #unlisted: EntryDifferences | undefined;
   #hasTtls = false;
   #isVerified: boolean;
 
@@ -86,11 +88,8 @@ export class IndexBuild {
   }
 
   /** Notes the entries that a scanned record needs. Returns the error of an invalid record. */
-  async expect(key: string, stored: Versioned): Promise<InvalidValueError | undefined> {
-    const located = await this.index.locate(key, stored);
-    if (located instanceof InvalidValueError) return located;
-    for (const entryKey of located?.positions.keys() ?? []) this.#differences.toggle(entryKey, key);
-    return undefined;
+  expect(key: string, stored: Versioned): Promise<InvalidValueError | undefined> {
+    return this.#toggleEntriesOf(key, stored, this.#differences);
   }
 
   /** Deletes the stored entries that were not expected. Returns whether any record may need a repair. */
@@ -98,7 +97,10 @@ export class IndexBuild {
     const { marker } = this.index;
     let hasEntries = false;
     for await (const entry of scanEntries(this.#source, marker)) {
-      this.#differences.toggle(entry.key, this.index.holderIn(entry.value));
+      const holder = this.index.holderIn(entry.value);
+      this.#differences.toggle(entry.key, holder);
+      if (this.#needsLists) this.#unlisted ??= new EntryDifferences();
+      this.#unlisted?.toggle(entry.key, holder);
       hasEntries = true;
     }
     const differs = !this.#differences.isEmpty;
@@ -115,6 +117,10 @@ export class IndexBuild {
     const hints = { hasTtls: this.#hasTtls, areListsComplete: !this.#needsLists, seemsAbsent: this.#isSuspect };
     const { changed } = this.#count(await repair(this.#source, repairs, hints));
     if (this.registration === undefined) await this.#repairAgain(changed);
+    if (this.#unlisted === undefined) return;
+    const changedKeys = new Set(changed.map(({ key }) => key));
+    for (const { key, stored } of repairs)
+      if (!changedKeys.has(key)) await this.#toggleEntriesOf(key, stored, this.#unlisted);
   }
 
   /** An index with duplicates does not become built, but stays so. */
@@ -123,6 +129,7 @@ export class IndexBuild {
     if (registration !== undefined && !this.#isRestoring) {
       const marked = markedRecords(this.#source, index);
       for await (const result of mapBatches(marked, (batch) => repair(this.#source, batch))) this.#count(result);
+      await this.#deleteUnlisted();
       // Look-ups take a verified index for built, and duplicates keep a new index unbuilt.
       if (saysBuilt(this.#marker) || this.#duplicates.size === 0)
         this.#isVerified = await verify(this.#source, index, registration);
@@ -131,6 +138,25 @@ export class IndexBuild {
   }
 
   readonly #isSuspect = (entryKey: string, holder: string): boolean => this.#differences.mayInclude(entryKey, holder);
+
+  async #toggleEntriesOf(
+    key: string,
+    stored: Versioned,
+    differences: EntryDifferences,
+  ): Promise<InvalidValueError | undefined> {
+    const located = await this.index.locate(key, stored);
+    if (located instanceof InvalidValueError) return located;
+    for (const entryKey of located?.positions.keys() ?? []) differences.toggle(entryKey, key);
+    return undefined;
+  }
+
+  /** A record that changed before it got its list has left entries that the servers do not release. */
+  async #deleteUnlisted(): Promise<void> {
+    const unlisted = this.#unlisted;
+    if (unlisted === undefined || unlisted.isEmpty) return;
+    const isSuspect = (entryKey: string, holder: string): boolean => unlisted.mayInclude(entryKey, holder);
+    this.deleted += await deleteStaleEntries(this.#source, this.index, isSuspect);
+  }
 
   /** Without a registration, no mark reveals that a changed record is a duplicate. */
   async #repairAgain(changed: readonly Repair[]): Promise<void> {
