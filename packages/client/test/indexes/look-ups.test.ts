@@ -166,6 +166,15 @@ describe.each([1, 4] as const)('with %i partitions', (partitions) => {
     await expect(strict.index('team').getAll('x')).rejects.toMatchObject(invalid);
   });
 
+  it('find a record whose entry has been overwritten to name an invalid record', async () => {
+    warningsWith('KVORUM_INDEX_INVALID_RECORD');
+    const { client, name, users, team } = await setUp();
+    await users.put('ada', { team: 'x' });
+    await client.put(`${name}/broken`, 'no JSON');
+    await client.put((await entriesOf(client, name))[0], 'broken');
+    expect([await keysOf(team.getAll('x')), await team.count()]).toEqual([['ada'], 1]);
+  });
+
   it("find a plain writer's record in a transaction", async () => {
     const { client, users, plain } = await setUp();
     await plain.put('ada', { email: 'a' });

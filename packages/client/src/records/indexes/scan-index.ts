@@ -148,7 +148,11 @@ async function matchesOf<Output>(
   const byRank = new Map<string, Ranked<Output>>();
   for (let start = 0; start < leads.length; start += READS_AT_ONCE) {
     const confirming = leads.slice(start, start + READS_AT_ONCE).map((lead) => confirm(lookUp, lead, scan, span));
-    for (const ranked of await Promise.all(confirming)) if (ranked !== undefined) byRank.set(ranked.rank, ranked);
+    for (const ranked of await Promise.all(confirming)) {
+      if (ranked === undefined) continue;
+      // An overwritten entry may name an invalid record, which must not displace the record that has the position.
+      if (!(ranked.record instanceof InvalidValueError && byRank.has(ranked.rank))) byRank.set(ranked.rank, ranked);
+    }
   }
   const sorted = [...byRank.values()].sort((a, b) => compare(a.rank, b.rank, scan.reverse === true));
   return sorted.flatMap(({ key, position, rank, record }, at) => {

@@ -56,6 +56,8 @@ export class Guarantees {
 
   #faultOfLookUp(call: LookUpCall): string | undefined {
     const { lookUp, result: found = [], error } = call;
+    // A snapshot does not survive the restart of a node.
+    if (lookUp.options?.snapshot === true && error?.message.startsWith('the snapshot has expired')) return undefined;
     if (error !== undefined) return this.#isExcused(error, call) ? undefined : `failed: ${error.stack}`;
     if (typeof found === 'number') return this.#faultOfCount(found, call);
     const answer = `returned [${found.map(({ key, version }) => `${key}@${version}`).join()}]`;
