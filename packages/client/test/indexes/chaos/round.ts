@@ -145,7 +145,8 @@ export class Round {
     const chunks = await backup;
     const operator = this.#start('plain');
     const call = await this.#call(operator, async () => {
-      await operator.client.deletePrefix('', { all: true });
+      // A repair in the background may put an entry into a partition that is already empty.
+      while ((await operator.client.deletePrefix('', { all: true })).deleted > 0);
       await operator.client.restore(async function* () {
         yield* chunks;
       });

@@ -48,9 +48,16 @@ export class StoredBucket {
     ];
   }
 
-  /** What settling and the sweep have not done yet. Duplicates and invalid records stay marked. */
+  /**
+   * What settling and the sweep have not done yet. Duplicates and invalid records stay marked. An invalid record keeps
+   * the unique entries that name it, so a record that needs one of them is a duplicate too.
+   */
   backlog(): string[] {
-    const duplicates = this.#duplicatesAmong(KEYS);
+    const isHeldByInvalid = (entry: string): boolean => this.#contentOf(this.#textAt(entry) ?? '') === 'invalid';
+    const duplicates = [
+      ...this.#duplicatesAmong(KEYS),
+      ...KEYS.filter((key) => this.#entriesFor('email', key).some(isHeldByInvalid)),
+    ];
     return INDEX_NAMES.flatMap((index) => [
       ...this.#marksIn(index)
         .filter(({ key }) => this.#contentOf(key) !== 'invalid' && !(index === 'email' && duplicates.includes(key)))
