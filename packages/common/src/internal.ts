@@ -169,6 +169,19 @@ export type { Computation } from './layout/computation.ts';
 export { intendedMembers, needsRaise, newcomersOf, releaseOf, SERVED_VERSION_MIN } from './layout/layout.ts';
 export { leaderOrder, leaderRanking } from './layout/leader-order.ts';
 export { dataGroups, rangeOf } from './layout/partitions.ts';
+export type { Counts, GroupAddress } from './layout/splits.ts';
+export {
+  ancestorOf,
+  countsOf,
+  countsProblem,
+  firstSplitsOf,
+  heirsOf,
+  layoutAfter,
+  plannedCountsOf,
+  SPLIT_FACTOR_MAX,
+  SPLITS_MAX,
+  splitsOf,
+} from './layout/splits.ts';
 export { computePlacement } from './layout/planner.ts';
 export { canonicalHost } from './layout/canonical-host.ts';
 export { Topology } from './layout/topology.ts';

@@ -6,6 +6,7 @@
  * an id that does not is a duplicate, and the node closes the connection.
  *
  * docs/reference/wire-protocol.md lists the requests. These rules complete the types below:
+ * - `after-splits` and a number precede a request to a group if the sender's layout has had that many splits.
  * - `execute` carries the session, its lowest pending sequence (`floor`), the latest revision that the client has seen,
  *   and commands with a sequence number each.
  * - A `read` of a batch of gets is answered by `values`, in order and at one revision. The reply ends with the value
@@ -57,22 +58,32 @@ export const CLIENT_PROTOCOL_VERSION = 17;
 export const CLIENT_SUBPROTOCOL = `kvorum.client.${CLIENT_PROTOCOL_VERSION}`;
 
 /** A request to one group, sent by a client or forwarded by another node. */
-export type GroupRequest =
+export type GroupRequest = RoutedRequest &
   /** Opens a session through the log; the reply carries the session id. */
-  | { readonly type: 'open-session'; readonly group: GroupId; readonly principal?: number }
-  | ExecuteRequest
+  (
+    | { readonly type: 'open-session'; readonly group: GroupId; readonly principal?: number }
+    | ExecuteRequest
+    /**
+     * A linearizable read, served by the node that accepts the group's commands, or a get or scan of the open cluster
+     * snapshot `snapshot`.
+     */
+    | { readonly type: 'read'; readonly group: GroupId; readonly query: Query | GetBlock; readonly snapshot?: number }
+    /** A read that any member serves from its applied state, once that state is fresh enough. */
+    | LocalRead
+    /**
+     * Asks the leader for the minimum revision that a linearizable read must observe. A group whose revision is below
+     * `atLeast`, a revision of another group, first advances to it.
+     */
+    | { readonly type: 'revision'; readonly group: GroupId; readonly atLeast: Version }
+  );
+
+export interface RoutedRequest {
   /**
-   * A linearizable read, served by the node that accepts the group's commands, or a get or scan of the open cluster
-   * snapshot `snapshot`.
+   * The number of splits in the layout by which the sender has routed the request. Undefined stands for 0. A group that
+   * has split more often refuses the request as `wrong-group`, and one that has split less often waits for its cut.
    */
-  | { readonly type: 'read'; readonly group: GroupId; readonly query: Query | GetBlock; readonly snapshot?: number }
-  /** A read that any member serves from its applied state, once that state is fresh enough. */
-  | LocalRead
-  /**
-   * Asks the leader for the minimum revision that a linearizable read must observe. A group whose revision is below
-   * `atLeast`, a revision of another group, first advances to it.
-   */
-  | { readonly type: 'revision'; readonly group: GroupId; readonly atLeast: Version };
+  readonly splits?: number | undefined;
+}
 
 /**
  * Executes commands in order, each at most once: a retry carries the same session and sequence, even in a different
@@ -80,7 +91,7 @@ export type GroupRequest =
  * the highest revision that the client has seen in any group. The commands get higher revisions, so revisions respect
  * causality (Lamport, 1978).
  */
-export interface ExecuteRequest {
+export interface ExecuteRequest extends RoutedRequest {
   readonly type: 'execute';
   readonly group: GroupId;
   readonly session: number;
@@ -105,7 +116,7 @@ export interface ExecuteRequest {
   readonly reservation?: number | undefined;
 }
 
-export interface LocalRead {
+export interface LocalRead extends RoutedRequest {
   readonly type: 'local-read';
   readonly group: GroupId;
   readonly query: Query | GetBlock;

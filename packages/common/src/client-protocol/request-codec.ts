@@ -10,6 +10,7 @@ import { DecodeError, Reader, Writer } from '../encoding/codec.ts';
 import { readCommandBlock, writeCommandBlock } from '../key-value/command-block.ts';
 import { readKind } from '../encoding/fields.ts';
 import { readQueries, writeQueries } from '../key-value/get-block.ts';
+import { SPLITS_MAX } from '../layout/splits.ts';
 import { OPERATIONS_PER_FRAME_MAX, PARTITIONS_MAX, REQUESTS_PER_FRAME_MAX } from '../settings/limits.ts';
 import { readWatchRequest, writeWatchRequest } from '../watch/watch-codec.ts';
 import type { ExecuteRequest, GroupRequest, Request, RequestBody } from './client-protocol.ts';
@@ -44,6 +45,7 @@ const groupRequestKinds = [
   'revision',
   'snapshot-read',
   'reserved-execute',
+  'after-splits',
 ] as const;
 
 export function encodeRequests(requests: readonly Request[], arena?: Arena): Uint8Array {
@@ -161,6 +163,8 @@ function readRequestBody(reader: Reader): RequestBody {
 }
 
 export function writeGroupRequest(writer: Writer, request: GroupRequest): void {
+  const { splits = 0 } = request;
+  if (splits > 0) writer.u8(groupRequestKinds.indexOf('after-splits')).uint(splits);
   const snapshot = request.type === 'read' ? request.snapshot : undefined;
   const reservation = request.type === 'execute' ? request.reservation : undefined;
   const kind = snapshot !== undefined ? 'snapshot-read' : reservation !== undefined ? 'reserved-execute' : request.type;
@@ -191,36 +195,41 @@ export function writeGroupRequest(writer: Writer, request: GroupRequest): void {
 }
 
 export function readGroupRequest(reader: Reader): GroupRequest {
-  const type = readKind(reader, groupRequestKinds);
+  const first = readKind(reader, groupRequestKinds);
+  const splits = first === 'after-splits' ? reader.uint(SPLITS_MAX) : undefined;
+  const type = splits === undefined ? first : readKind(reader, groupRequestKinds);
   const group = reader.uint(PARTITIONS_MAX);
   switch (type) {
+    case 'after-splits':
+      throw new DecodeError('a request names its splits twice');
     case 'open-session':
-      return { type, group };
+      return { type, group, splits };
     case 'revision':
-      return { type, group, atLeast: reader.uint() };
+      return { type, group, splits, atLeast: reader.uint() };
     case 'execute':
-      return readExecute(reader, group);
+      return readExecute(reader, group, splits);
     case 'reserved-execute':
-      return { reservation: reader.uint(), ...readExecute(reader, group) };
+      return { reservation: reader.uint(), ...readExecute(reader, group, splits) };
     case 'read':
-      return { type, group, query: readQueries(reader) };
+      return { type, group, splits, query: readQueries(reader) };
     case 'snapshot-read':
-      return { type: 'read', group, snapshot: reader.uint(), query: readQueries(reader) };
+      return { type: 'read', group, splits, snapshot: reader.uint(), query: readQueries(reader) };
     case 'local-read': {
       const floor = readOptionalUint(reader);
       const ageMsMax = readOptionalUint(reader, AGE_MS_MAX);
       const revision = readOptionalUint(reader);
       const after = revision === undefined ? undefined : { revision, inOneOrder: reader.bool() };
-      return { type, group, floor, ageMsMax, after, query: readQueries(reader) };
+      return { type, group, splits, floor, ageMsMax, after, query: readQueries(reader) };
     }
   }
 }
 
-function readExecute(reader: Reader, group: number): ExecuteRequest {
+function readExecute(reader: Reader, group: number, splits: number | undefined): ExecuteRequest {
   const session = reader.uint();
   return {
     type: 'execute',
     group,
+    splits,
     session,
     floor: reader.uint(),
     after: reader.uint(),

@@ -13,7 +13,7 @@ import { unwrapped } from './operations.ts';
 import type { Query } from './queries.ts';
 import { stepsDefinition } from './transactions.ts';
 
-type Partitioning = Pick<Layout, 'routing' | 'groups'>;
+type Partitioning = Pick<Layout, 'routing' | 'groups' | 'formerCounts'>;
 
 /** Refuses an `atomic` command whose keys and lock names are not certain to share a group. @internal */
 export function tagProblem(layout: Partitioning, operation: Command | Query): Problem | undefined {

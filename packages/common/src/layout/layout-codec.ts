@@ -20,6 +20,7 @@ import type { Layout, Routing } from './layout.ts';
 import { EPOCH_MAX } from './layout.ts';
 import { readSingleLeader, writeSingleLeader } from './leader-order.ts';
 import { readQuotas, writeQuotas } from './quotas.ts';
+import { countsOf, countsProblem, plannedCountsOf, SPLITS_MAX } from './splits.ts';
 
 const UNVERSIONED_FORMAT = 1;
 /** Adds the cluster version. */
@@ -30,8 +31,10 @@ const EXTENDED_FORMAT = 3;
 const REMOVED_FORMAT = 4;
 /** Adds the quotas. */
 const QUOTAS_FORMAT = 5;
-/** The newest format, which adds the single leader. */
-const LAYOUT_FORMAT = 6;
+/** Adds the single leader. */
+const SINGLE_LEADER_FORMAT = 6;
+/** The newest format. It makes the single leader optional, and adds the former counts and the goal of a split. */
+const LAYOUT_FORMAT = 7;
 
 const routings: readonly Routing[] = ['key', 'tag'];
 
@@ -63,12 +66,16 @@ export function writeLayout(writer: Writer, layout: Layout): void {
   if (format >= EXTENDED_FORMAT) writeExtension(writer, layout);
   if (format >= REMOVED_FORMAT) writeRemoved(writer, layout.removed ?? []);
   if (format >= QUOTAS_FORMAT) writeQuotas(writer, layout.quotas ?? []);
-  if (format === LAYOUT_FORMAT) writeSingleLeader(writer, layout.singleLeader ?? {});
+  if (format === LAYOUT_FORMAT) writer.bool(layout.singleLeader !== undefined);
+  if (format >= SINGLE_LEADER_FORMAT && layout.singleLeader) writeSingleLeader(writer, layout.singleLeader);
+  if (format === LAYOUT_FORMAT)
+    writer.list(layout.formerCounts ?? [], (w, count) => w.uint(count)).uint(layout.goal?.partitions ?? 0);
 }
 
 function formatOf(layout: Layout): number {
   if (layout.clusterVersion === undefined) return UNVERSIONED_FORMAT;
-  if (layout.singleLeader !== undefined) return LAYOUT_FORMAT;
+  if ((layout.formerCounts ?? layout.goal?.partitions) !== undefined) return LAYOUT_FORMAT;
+  if (layout.singleLeader !== undefined) return SINGLE_LEADER_FORMAT;
   if (layout.quotas !== undefined) return QUOTAS_FORMAT;
   if (layout.removed !== undefined) return REMOVED_FORMAT;
   return hasExtension(layout) ? EXTENDED_FORMAT : VERSIONED_FORMAT;
@@ -100,14 +107,26 @@ export function readLayout(reader: Reader): Layout {
   const unlimited = format === REMOVED_FORMAT || removed.length > 0 ? { ...extended, removed } : extended;
   const quotas = format >= QUOTAS_FORMAT ? readQuotas(reader) : [];
   const limited = format === QUOTAS_FORMAT || quotas.length > 0 ? { ...unlimited, quotas } : unlimited;
-  const layout = format === LAYOUT_FORMAT ? { ...limited, singleLeader: readSingleLeader(reader) } : limited;
+  const hasSingleLeader = format === LAYOUT_FORMAT ? reader.bool() : format === SINGLE_LEADER_FORMAT;
+  const led = hasSingleLeader ? { ...limited, singleLeader: readSingleLeader(reader) } : limited;
+  const layout = format === LAYOUT_FORMAT ? readSplits(reader, led) : led;
   const problem = layoutProblem(layout);
   if (problem !== undefined) throw new DecodeError(problem);
   return layout;
 }
 
+function readSplits(reader: Reader, base: Layout): Layout {
+  const formerCounts = reader.list(SPLITS_MAX, (r) => r.uint(PARTITIONS_MAX));
+  const split = formerCounts.length === 0 ? base : { ...base, formerCounts };
+  const partitions = reader.uint(PARTITIONS_MAX);
+  if (partitions === 0) return split;
+  if (base.goal === undefined) throw new DecodeError('a layout with a split, but without a goal');
+  return { ...split, goal: { ...base.goal, partitions } };
+}
+
 /** Returns the reason why a decoded layout is invalid, or undefined if it is valid. */
-function layoutProblem({ clusterVersion, nodes, groups }: Layout): string | undefined {
+function layoutProblem(layout: Layout): string | undefined {
+  const { clusterVersion, nodes, groups } = layout;
   // eslint-disable-next-line no-restricted-syntax -- This validates the number, and gates no feature.
   if (clusterVersion !== undefined && clusterVersion < 2)
     return `a layout of format 2 with cluster version ${clusterVersion}`;
@@ -119,7 +138,8 @@ function layoutProblem({ clusterVersion, nodes, groups }: Layout): string | unde
     const problem = membersProblem(id, members, ids) ?? (move && membersProblem(id, move.members, ids));
     if (problem !== undefined) return problem;
   }
-  return undefined;
+  const problem = countsProblem(plannedCountsOf(layout) ?? countsOf(layout));
+  return problem && `a layout with ${problem}`;
 }
 
 function membersProblem(id: GroupId, members: readonly NodeId[], ids: ReadonlySet<NodeId>): string | undefined {

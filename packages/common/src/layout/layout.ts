@@ -61,6 +61,11 @@ export interface ChangeGoal {
   readonly rebalance: boolean;
   /** The number of members that every group is to have. Absent if each keeps its size. */
   readonly replication?: number | undefined;
+  /**
+   * The number of partitions that a split is to give, which needs cluster version 8. The split has committed once the
+   * layout has that many.
+   */
+  readonly partitions?: number | undefined;
 }
 
 /**
@@ -81,6 +86,8 @@ export interface Layout {
   readonly nodes: readonly NodeLayout[];
   /** The metadata group first, then one group for each partition, in order. */
   readonly groups: readonly GroupLayout[];
+  /** The number of partitions before each split, oldest first. Absent until the first split. */
+  readonly formerCounts?: readonly number[] | undefined;
   /**
    * The number of nodes at bootstrap, and the highest id ever assigned. Absent until the first change of size or
    * placement.

@@ -1,8 +1,12 @@
-/** How keys are divided among the data groups: each group holds an equal range of the 32-bit hashes. */
+/**
+ * How keys are divided among the data groups: each group holds an equal range of the 32-bit hashes. The groups follow
+ * the order of their ranges until the first split (splits.ts).
+ */
 import type { GroupId } from '../ids.ts';
 import { isHidden } from '../keys/hidden-keys.ts';
 import { murmur3 } from './key-hash.ts';
 import type { Layout } from './layout.ts';
+import { countsOf } from './splits.ts';
 
 const BRACE_OPEN = 0x7b;
 const BRACE_CLOSE = 0x7d;
@@ -22,12 +26,12 @@ export function routingTag(key: Uint8Array): Uint8Array {
  * count.
  */
 export function groupOfKey(
-  layout: Pick<Layout, 'routing' | 'groups'>,
+  layout: Pick<Layout, 'routing' | 'groups' | 'formerCounts'>,
   key: Uint8Array,
   start = 0,
   end = key.length,
 ): GroupId {
-  return groupOfHash(keyHash(layout, key, start, end), partitionCount(layout));
+  return groupOfHash(keyHash(layout, key, start, end), partitionCount(layout), layout.formerCounts);
 }
 
 /** Returns the hash of the part of a key that determines its group. */
@@ -38,15 +42,33 @@ export function keyHash({ routing }: Pick<Layout, 'routing'>, key: Uint8Array, s
   return murmur3(key, 0, start, end);
 }
 
-/** Like {@link groupOfKey}, but takes a 32-bit hash and the number of partitions. */
-export function groupOfHash(hash: number, partitions: number): GroupId {
-  return 1 + Math.floor((hash / 2 ** 32) * partitions);
+/** Like {@link groupOfKey}, but takes a 32-bit hash, the number of partitions, and the layout's `formerCounts`. */
+export function groupOfHash(hash: number, partitions: number, formerCounts?: readonly number[]): GroupId {
+  let range = Math.floor((hash / 2 ** 32) * partitions);
+  if (formerCounts === undefined) return 1 + range;
+  // Each split, from the last to the first, takes one digit off the number of the range.
+  let group = 1;
+  let count = partitions;
+  for (let at = formerCounts.length - 1; at >= 0; at -= 1) {
+    const former = formerCounts[at] as number;
+    const factor = count / former;
+    group += (range % factor) * former;
+    range = Math.floor(range / factor);
+    count = former;
+  }
+  return group + range;
 }
 
 /** The first and the last hash that {@link groupOfHash} gives to a data group. */
-export function rangeOf(layout: Pick<Layout, 'groups'>, group: GroupId): [number, number] {
-  const from = (partition: number): number => Math.ceil((partition * 2 ** 32) / partitionCount(layout));
-  return [from(group - 1), from(group) - 1];
+export function rangeOf(layout: Pick<Layout, 'groups' | 'formerCounts'>, group: GroupId): [number, number] {
+  let range = 0;
+  let former = 1;
+  for (const count of countsOf(layout)) {
+    range = range * (count / former) + Math.floor(((group - 1) % count) / former);
+    former = count;
+  }
+  const startOf = (each: number): number => Math.ceil((each * 2 ** 32) / partitionCount(layout));
+  return [startOf(range), startOf(range + 1) - 1];
 }
 
 /** The groups that hold keys: all but the metadata group. */

@@ -18,6 +18,8 @@ export const SINCE = {
   unixDeadlines: 8,
   /** Groups register indexes, mark the records of unaware writers, and delete the entries of removed records. */
   indexes: 8,
+  /** Partitions can split. */
+  splits: 8,
 } as const;
 
 /** The cluster version that introduced each rule. */
