@@ -22,7 +22,7 @@ import { Invariants } from './invariants.ts';
 import { ReadProbe } from './read-probe.ts';
 import { notAdmitted, Sessions } from './sessions.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
-import { encodeRecord, flushAll, SingleRecord, storedRecord } from './side-records.ts';
+import { encodeRecord, flushAll, GROUP_RECORD, SingleRecord, storedRecord } from './side-records.ts';
 import type { LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
 import { MACHINE_RECORD } from './state-machine.ts';
 
@@ -51,7 +51,7 @@ export type AppliedReply =
 const POSITION_MAX = 2 ** 48;
 
 const positionRecord: RecordKind<Applied> = {
-  prefix: [0x6d],
+  prefix: [GROUP_RECORD.position],
   what: (group) => `the applied index of group ${group}`,
   write: (writer, { index, revision, logMs, leaseMs }) =>
     void writer.uint(index, POSITION_MAX).uint(revision).uint(logMs).uint(leaseMs),
@@ -64,7 +64,7 @@ const positionRecord: RecordKind<Applied> = {
 };
 
 const proofRecord: RecordKind<Uint8Array> = {
-  prefix: [0x69],
+  prefix: [GROUP_RECORD.installed],
   what: (group) => `the snapshot installation record of group ${group}`,
   write: (writer, proof) => void writer.raw(proof),
   read: (reader) => reader.raw(reader.remaining),

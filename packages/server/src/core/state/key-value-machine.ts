@@ -5,7 +5,7 @@
  *
  * To add a table, give its records a kind in side-records.ts, store them with `SideRecords` or `SingleRecord`, and list
  * the table in `loadTables`. A kind that is not read when the table loads also belongs in `readOnDemand`, and needs
- * `checkRecord`.
+ * `checkRecord`. record-fates.ts says where a split puts each kind.
  *
  * Results, events and stored records depend on the log alone, never on what a replica has flushed, cached or compacted.
  * The limits that decide a result are therefore constants, not settings.
@@ -60,6 +60,7 @@ import type { ReadProbe } from './read-probe.ts';
 import { PurgeTable } from './purge-table.ts';
 import type { GroupStorage } from './side-records.ts';
 import { flushAll } from './side-records.ts';
+import type { Heir } from './division.ts';
 import type { ApplyContext, Execution, LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
 import type { PinnedTables, Tables } from './tables.ts';
@@ -400,6 +401,10 @@ export class KeyValueMachine implements StateMachine {
   startFlush(): Flush {
     this.#unflushedBytes = undefined;
     return flushAll(this.#tables.all);
+  }
+
+  *recordsAtCut(heir: Heir): Iterable<StateRecord> {
+    for (const table of this.#tables.all) yield* table.recordsAtCut?.(heir) ?? [];
   }
 
   checkRecord(record: StateRecord): void {

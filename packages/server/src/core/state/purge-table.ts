@@ -20,6 +20,7 @@ import type { GroupId, KeyRange, Version } from '@kvorum/common';
 import { copyBytes, FRAME_BYTES_MAX } from '@kvorum/common';
 import { hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
+import type { StateRecord } from '../storage/storage-ports.ts';
 import type { DiscardTable } from './discard-table.ts';
 import { applyStep, OWNER_RECORDS, planPurgeStep, STEP_MS } from './end-retentions.ts';
 import type { HistoryTable } from './history/history-table.ts';
@@ -29,7 +30,8 @@ import type { ResultPurge, ResultTable } from './idempotency/result-table.ts';
 import type { IntentTable } from './intents/intent-table.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
-import { SIDE_RECORD, sideKinds, SingleRecord } from './side-records.ts';
+import { encodeRecord, SIDE_RECORD, sideKinds, SingleRecord } from './side-records.ts';
+import type { Heir } from './division.ts';
 import type { ApplyContext, Table } from './state-machine.ts';
 
 type OpenPurge = Purge & ResultPurge;
@@ -181,6 +183,13 @@ export class PurgeTable implements Table {
     this.#set(
       isCompleted ? { ...NO_SWEEP, logMs, completed: this.latest } : { ...sweep, segment, result, retention, logMs },
     );
+  }
+
+  /** The stored segments of the history stay with the parent, whose sweep erases the children's values too. */
+  recordsAtCut({ group }: Heir): StateRecord[] {
+    const sweep = this.#record.value;
+    if (sweep === NO_SWEEP) return [];
+    return [encodeRecord(sweepRecord, '', group === this.#swept.group ? sweep : { ...sweep, segment: 0 })];
   }
 
   startFlush(): Flush {

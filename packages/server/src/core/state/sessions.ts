@@ -14,7 +14,7 @@ import { isErased } from './erased-reply.ts';
 import type { Invariants } from './invariants.ts';
 import { KeptReplies } from './kept-replies.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
-import { encodeRecord, flushOf, storedRecords } from './side-records.ts';
+import { encodeRecord, flushOf, GROUP_RECORD, storedRecords } from './side-records.ts';
 import type { ApplyContext, LogTime, Table } from './state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
 
@@ -377,7 +377,7 @@ const REPLIES_MAX = 2 ** 31;
 
 /** Named by the id. */
 const sessionRecords: RecordKind<Session> = {
-  prefix: [0x73],
+  prefix: [GROUP_RECORD.session],
   what: (group) => `a session of group ${group}`,
   write: (writer, session) => {
     writer.uint(session.id).uint(session.usedRevision).uint(session.usedMs).uint(session.floor);

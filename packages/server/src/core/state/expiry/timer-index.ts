@@ -11,13 +11,14 @@ import type { Flush } from '../../storage/record-span.ts';
 import { SkipBudget } from '../../storage/skip-budget.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
 import type { GroupStorage } from '../side-records.ts';
-import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
+import { encodeRecord, flushAll, SideRecords, SingleRecord } from '../side-records.ts';
+import type { Heir } from '../division.ts';
 import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
 import { tombstoneBytes } from '../tombstone-limit.ts';
 import { DeadlineQueue, isBefore } from './deadline-queue.ts';
 import type { Timer, TimerSummary } from './timer-records.ts';
-import { deadlineRecords, summaryRecords, timerName, timerOf, timerRecords } from './timer-records.ts';
+import { deadlineRecords, summaryRecords, timerName, timerOf, timerRecords, TIMERS_TALLY } from './timer-records.ts';
 
 /** The part of the index that is read at a time. */
 const READ_BYTES = 16 * 1024;
@@ -142,6 +143,11 @@ export class TimerIndex implements Table {
    */
   dueInMs({ logMs }: LogTime): number {
     return Math.min(this.#queue.first?.atMs ?? Infinity, this.#horizon.atMs) - logMs;
+  }
+
+  recordsAtCut({ tallies }: Heir): StateRecord[] {
+    const count = tallies.get(TIMERS_TALLY) ?? 0;
+    return count === 0 ? [] : [encodeRecord(summaryRecords, '', { ...this.#summary.value, count })];
   }
 
   checkRecord(record: StateRecord): void {

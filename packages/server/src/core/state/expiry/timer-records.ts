@@ -23,6 +23,9 @@ export interface TimerSummary {
   readonly floorMs: number;
 }
 
+/** The tally that counts an heir's timers during a split. */
+export const TIMERS_TALLY = 'timers';
+
 /** One record with an empty name, while there are timers. */
 export const summaryRecords: RecordKind<TimerSummary> = {
   prefix: [SIDE_RECORD, sideKinds.timerSummary],

@@ -34,6 +34,7 @@ import { KeyTable } from '../key-value/key-table.ts';
 import type { RecordCache } from '../key-value/record-cache.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { nameToNumber, NUMBER_NAME_LENGTH, numberToName, SIDE_RECORD, sideKinds } from '../side-records.ts';
+import type { Heir } from '../division.ts';
 import type { Table } from '../state-machine.ts';
 import type { RegisteredIndex, Registration } from './registration-table.ts';
 
@@ -218,6 +219,23 @@ export function recordNamedBy(prefix: Uint8Array, holder: Uint8Array): Uint8Arra
 
 export function holderOf({ prefix }: RegisteredIndex, record: Uint8Array): Uint8Array {
   return record.subarray(prefix.length);
+}
+
+/** The routing key in the name of a record. */
+export function routingKeyIn(name: Uint8Array): Uint8Array {
+  return split(name, name[HEAD_BYTES - 1] === SEQUENCE ? HEAD_BYTES + NUMBER_NAME_LENGTH : HEAD_BYTES)[0];
+}
+
+/** During a split, marks and orphans have a tally for each registration. It is named by the head of their names. */
+export function tallyOfIndexRecord(name: Uint8Array): string | undefined {
+  const letter = name[HEAD_BYTES - 1];
+  return letter === MARK || letter === ORPHAN ? bytesToMapKey(name.subarray(0, HEAD_BYTES)) : undefined;
+}
+
+/** The marks and orphans of an index that an heir gets. */
+export function backlogOf(index: RegisteredIndex, { tallies }: Heir): Pick<Registration, 'marks' | 'orphans'> {
+  const countOf = (letter: number): number => tallies.get(bytesToMapKey(headOf(index, letter))) ?? 0;
+  return { marks: countOf(MARK), orphans: countOf(ORPHAN) };
 }
 
 function positionOf({ marker }: RegisteredIndex, entry: Uint8Array): Uint8Array {

@@ -12,8 +12,9 @@ import type { Version } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, DecodeError, equalBytes, FRAME_BYTES_MAX } from '@kvorum/common';
 import { bucketPrefixOf, isEntryOf, isRecordOf } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
+import type { StateRecord } from '../../storage/storage-ports.ts';
 import type { GroupStorage, RecordKind } from '../side-records.ts';
-import { numberToName, SIDE_RECORD, sideKinds, SideRecords, storedRecords } from '../side-records.ts';
+import { encodeRecord, numberToName, SIDE_RECORD, sideKinds, SideRecords, storedRecords } from '../side-records.ts';
 import type { Table } from '../state-machine.ts';
 
 /** What never changes about a registration. */
@@ -221,6 +222,13 @@ export class RegistrationTable implements Table {
     this.#byId.delete(index.id);
     this.#ended.delete(index.id);
     this.#charge(index.principal, -bytesOf(index));
+  }
+
+  /** The stored form of all registrations, also of the ended ones, after these changes to each. */
+  recordsWith(changesOf: (registration: Registration) => Partial<Registration>): StateRecord[] {
+    return [...this.#byId.values()]
+      .sort((a, b) => a.id - b.id)
+      .map((each) => encodeRecord(registrationRecords, numberToName(each.id), { ...each, ...changesOf(each) }));
   }
 
   startFlush(): Flush {

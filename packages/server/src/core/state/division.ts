@@ -1,0 +1,38 @@
+/** How one split divides one group among its heirs. Immutable. */
+import type { GroupId, Routing } from '@kvorum/common';
+import { groupOfHash, keyHash } from '@kvorum/common';
+import type { Counts } from '@kvorum/common/internal';
+import { heirsOf } from '@kvorum/common/internal';
+
+/** One of the groups that a cut starts. */
+export interface Heir {
+  readonly group: GroupId;
+  readonly division: Division;
+  /** The numbers of the records in the heir's shadow, by `tallyOf` (record-fates.ts). An absent tally is 0. */
+  readonly tallies: ReadonlyMap<string, number>;
+}
+
+export class Division {
+  readonly parent: GroupId;
+  readonly routing: Routing;
+  /** Every count of partitions, including the one that this split gives. */
+  readonly counts: Counts;
+  /** The parent, and then its children. */
+  readonly heirs: readonly GroupId[];
+  readonly #partitions: number;
+  readonly #formerCounts: Counts;
+
+  constructor(parent: GroupId, routing: Routing, counts: Counts) {
+    this.parent = parent;
+    this.routing = routing;
+    this.counts = counts;
+    this.heirs = heirsOf(counts, { group: parent, splits: counts.length - 2 });
+    this.#partitions = counts.at(-1) as number;
+    this.#formerCounts = counts.slice(0, -1);
+  }
+
+  /** The heir of the parent's key between these offsets. */
+  heirOf(key: Uint8Array, start = 0, end = key.length): GroupId {
+    return groupOfHash(keyHash(this, key, start, end), this.#partitions, this.#formerCounts);
+  }
+}
