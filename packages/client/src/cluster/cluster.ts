@@ -15,6 +15,8 @@ export type ChangeRequest =
   | { readonly type: 'rebalance' }
   /** Gives every group this odd number of members. */
   | { readonly type: 'replication'; readonly factor: number }
+  /** Splits the partitions until there are this many, a multiple of the present count. Partitions never merge. */
+  | { readonly type: 'partitions'; readonly count: number }
   /** Spreads the leaders of the groups over all nodes, which is the default. */
   | { readonly type: 'leaders'; readonly mode: 'even' }
   /**

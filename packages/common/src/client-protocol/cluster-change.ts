@@ -20,6 +20,8 @@ export type ClusterChange =
   | { readonly type: 'drain'; readonly nodes: readonly NodeId[] }
   | { readonly type: 'rebalance' }
   | { readonly type: 'replication'; readonly factor: number }
+  /** Splits the partitions until there are this many. */
+  | { readonly type: 'partitions'; readonly count: number }
   /** Stops the change in progress. Completed moves stay. */
   | { readonly type: 'cancel' }
   /** Replaces the quotas of these prefixes. */
@@ -45,7 +47,17 @@ interface GroupRestart {
   readonly learners?: readonly NodeId[];
 }
 
-const changeKinds = ['add', 'drain', 'rebalance', 'replication', 'cancel', 'recover', 'quotas', 'leaders'] as const;
+const changeKinds = [
+  'add',
+  'drain',
+  'rebalance',
+  'replication',
+  'cancel',
+  'recover',
+  'quotas',
+  'leaders',
+  'partitions',
+] as const;
 
 export function writeChange(writer: Writer, change: ClusterChange): void {
   writer.u8(changeKinds.indexOf(change.type));
@@ -58,6 +70,9 @@ export function writeChange(writer: Writer, change: ClusterChange): void {
       return;
     case 'replication':
       writer.uint(change.factor);
+      return;
+    case 'partitions':
+      writer.uint(change.count);
       return;
     case 'quotas':
       writeQuotas(writer, change.quotas);
@@ -88,6 +103,8 @@ export function readChange(reader: Reader): ClusterChange {
       return { type, nodes: readNodes(reader) };
     case 'replication':
       return { type, factor: reader.uint() };
+    case 'partitions':
+      return { type, count: reader.uint() };
     case 'quotas':
       return { type, quotas: readQuotas(reader) };
     case 'leaders':

@@ -43,7 +43,10 @@ export async function awaitChange(
     const isAbandoned = layout.goal === undefined && statuses.size > 0 && progress.blockedBy !== undefined;
     // A goal after a cancellation belongs to a later change, such as self-healing, which may never end.
     if (change.type === 'cancel' && (isAbandoned || layout.goal !== undefined)) return undefined;
-    if (!isChanging(layout) || (isAbandoned && hasFailed(layout))) {
+    // A split that has ended uncommitted may be followed by healing, which may never end.
+    const isDropped =
+      change.type === 'partitions' && layout.epoch > accepted.epoch && !hasOrAwaits(layout, change.count);
+    if (!isChanging(layout) || isDropped || (isAbandoned && hasFailed(layout))) {
       if (hasFailed(layout) || !isFulfilled(change, accepted, layout))
         throw new KvorumError('cancelled', layout.failure ?? 'the change was superseded by another one');
       return awaitSettled(context, latest);
@@ -86,12 +89,18 @@ async function surveyOrDetach(context: ClusterContext): Promise<Survey> {
   }
 }
 
+function hasOrAwaits({ groups, goal }: Layout, partitions: number): boolean {
+  return groups.length > partitions || goal?.partitions === partitions;
+}
+
 function isFulfilled(change: ClusterChange, accepted: Layout, layout: Layout): boolean {
   switch (change.type) {
     case 'drain':
       return !change.nodes.some((node) => hasNode(layout, node));
     case 'replication':
       return layout.groups.every(({ members }) => members.length === change.factor);
+    case 'partitions':
+      return layout.groups.length > change.count;
     case 'add': {
       const isEmpty = (node: number): boolean => !accepted.groups.some(({ members }) => members.includes(node));
       return accepted.nodes.every(({ id, leaving }) => leaving !== undefined || !isEmpty(id) || hasNode(layout, id));

@@ -62,5 +62,6 @@ function likelyLeaderOrder(
 /** A fingerprint of the cluster's target state. Unlike the epoch, it stays the same while a change proceeds. */
 function intentOf({ nodes, groups, goal, singleLeader }: Layout): string {
   const staying = nodes.filter(({ leaving }) => leaving === undefined).map(({ id }) => id);
-  return JSON.stringify([staying, groups.map(intendedMembers), goal?.rebalance, goal?.replication, singleLeader]);
+  const aims = [goal?.rebalance, goal?.replication, goal?.partitions];
+  return JSON.stringify([staying, groups.map(intendedMembers), aims, singleLeader]);
 }

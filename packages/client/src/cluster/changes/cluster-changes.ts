@@ -19,7 +19,15 @@ import { submitChange } from './submit.ts';
 import type { ClusterContext, Survey } from '../status/survey.ts';
 import { requireAnswer, survey } from '../status/survey.ts';
 
-const REQUEST_FIELDS = { type: true, addresses: true, nodes: true, factor: true, mode: true, node: true } as const;
+const REQUEST_FIELDS = {
+  type: true,
+  addresses: true,
+  nodes: true,
+  factor: true,
+  count: true,
+  mode: true,
+  node: true,
+} as const;
 
 /** A node counts as lost only after this long without an answer. */
 const LOST_AFTER_MS = 3000;

@@ -29,13 +29,16 @@ export async function resolveChange(
     case 'replication':
       if (Number.isSafeInteger(request.factor) && request.factor >= 1) return request;
       throw badRequest(`the replication factor must be an odd number from 1, such as 3; got ${request.factor}`);
+    case 'partitions':
+      if (Number.isSafeInteger(request.count) && request.count >= 1) return request;
+      throw badArgument('the count of partitions must be a whole number from 1', request.count);
     case 'leaders':
       return resolveLeaders(context, layout, request);
     case 'rebalance':
     case 'cancel':
       return request;
     default:
-      throw badRequest('the type of a change is add, drain, rebalance, replication, leaders or cancel');
+      throw badRequest('the type of a change is add, drain, rebalance, replication, partitions, leaders or cancel');
   }
 }
 

@@ -26,6 +26,7 @@ import {
   sampleDown,
   targetNodes,
 } from './roster.ts';
+import { beginSplit, hasCommittedSplit, refuseDuringSplit } from './split.ts';
 import { Vacancies } from './vacancies.ts';
 
 /** A change whose addresses have been resolved to spares. */
@@ -39,19 +40,20 @@ export type ResolvedChange =
 
 export interface ChangeView {
   readonly isDown: IsDown;
-  /** Whether the node reports a full disk. A drain gives it no replica. Default: no node does. */
+  /** Whether the node reports a full disk. A drain gives it no replica, and no split starts. Default: no node does. */
   readonly isFull?: (node: NodeId) => boolean;
 }
 
 const CANCELLED =
   'the change was cancelled by "kvorum cluster cancel"; completed moves stay, repeat the command to resume';
+const SPLIT_CANCELLED = 'the split was cancelled by "kvorum cluster cancel"; the partitions are as before';
 const ADD_FIRST = 'add nodes first with "kvorum cluster add"';
 
 export function applyChange(layout: Layout, change: ResolvedChange, view: ChangeView, plan?: Planner): ChangeOutcome {
   if (change.type === 'quotas') return setQuotas(layout, change.quotas);
   if (change.type === 'leaders') return setLeaders(layout, change.singleLeader);
-  const unsupported = refuseUnsupported(layout);
-  if (unsupported !== undefined) return unsupported;
+  const refused = refuseUnsupported(layout) ?? (fitsSplit(layout, change) ? undefined : refuseDuringSplit(layout));
+  if (refused !== undefined) return refused;
   const isDown = sampleDown(layout, (node) => view.isDown(node));
   switch (change.type) {
     case 'add':
@@ -68,13 +70,21 @@ export function applyChange(layout: Layout, change: ResolvedChange, view: Change
       return rebalance(layout, isDown, plan);
     case 'replication':
       return setReplication(layout, change.factor, isDown, plan);
+    case 'partitions':
+      return setPartitions(layout, change.count, { ...view, isDown }, plan);
     case 'replace':
       return replace(layout, change.node, change.spare, isDown);
     case 'cancel':
-      return { layout: cancelChange(layout, CANCELLED) ?? layout };
+      return { layout: cancelChange(layout, layout.goal?.partitions ? SPLIT_CANCELLED : CANCELLED) ?? layout };
     case 'recover':
       return recover(layout, change, isDown, change.spares ?? [], plan);
   }
+}
+
+/** Whether the change may be applied while a split is in progress. */
+function fitsSplit(layout: Layout, change: ResolvedChange): boolean {
+  if (change.type === 'partitions') return change.count === layout.goal?.partitions;
+  return change.type === 'recover' || (change.type === 'cancel' && !hasCommittedSplit(layout));
 }
 
 function setQuotas(layout: Layout, changes: readonly Quota[]): ChangeOutcome {
@@ -187,6 +197,14 @@ function setReplication(layout: Layout, factor: number, isDown: IsDown, plan?: P
     );
   }
   return begin(layout, replan(layout, { rebalance: true, replication: factor }, isDown, plan), isDown);
+}
+
+function setPartitions(layout: Layout, count: number, view: ChangeView, plan?: Planner): ChangeOutcome {
+  if (count === layout.goal?.partitions) return { layout };
+  if (count !== layout.groups.length - 1) return beginSplit(layout, count, (node) => view.isFull?.(node) === true);
+  // The rebalance after the split may have been cancelled.
+  const mayBeUneven = layout.failure !== undefined && layout.formerCounts !== undefined;
+  return mayBeUneven ? rebalance(layout, view.isDown, plan) : { layout };
 }
 
 function replace(layout: Layout, node: NodeId, spare: Spare, isDown: IsDown): ChangeOutcome {

@@ -9,6 +9,8 @@
  * 4. It starts planned moves, up to `movesPerNodeMax` per target, and first for the groups with the fewest live
  *    members. A move waits while a target is down, or while its old or its new members lack a quorum.
  *
+ * A split (split.ts) suspends these steps. Healing cancels one that has not committed, and waits for one that has.
+ *
  * Only a group's log knows whether a started move has reached its stop-sign. So a started move stays in the layout,
  * even if it is cancelled, until the group ends it or is recovered.
  *
@@ -17,13 +19,14 @@
  */
 import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
-import { newcomersOf } from '@kvorum/common/internal';
+import { newcomersOf, nodeNames } from '@kvorum/common/internal';
 import { heal } from './heal.ts';
 import type { IsDown, Planner } from './moves.ts';
 import { cancelMove, EVACUATE, hasQuorum, hasStarted, replan, without } from './moves.ts';
 import { refuseUnsupported } from './refusal.ts';
 import type { Spare } from './roster.ts';
 import { leavingNodes, markNodes, nextEpoch, removeNodes, sampleDown } from './roster.ts';
+import { commitSplit, hasCommittedSplit } from './split.ts';
 import { takeBack } from './take-back.ts';
 import { Vacancies } from './vacancies.ts';
 
@@ -42,6 +45,8 @@ export interface CoordinatorView {
   readonly spares: readonly Spare[];
   /** The most started moves that may copy to one node at a time. */
   readonly movesPerNodeMax: number;
+  /** The step of a split that the nodes' reports allow. Default: none. */
+  readonly splitStep?: 'commit' | 'finish' | undefined;
 }
 
 /**
@@ -50,6 +55,28 @@ export interface CoordinatorView {
  */
 export function coordinate(layout: Layout, view: CoordinatorView, plan?: Planner): Layout | undefined {
   if (refuseUnsupported(layout) !== undefined) return undefined;
+  return layout.goal?.partitions === undefined
+    ? coordinateMoves(layout, view, plan)
+    : coordinateSplit(layout, view, plan);
+}
+
+function coordinateSplit(layout: Layout, view: CoordinatorView, plan?: Planner): Layout | undefined {
+  if (hasCommittedSplit(layout)) {
+    if (view.splitStep !== 'finish' || layout.goal === undefined) return undefined;
+    return nextEpoch(layout, { ...layout, goal: without(layout.goal, 'partitions') });
+  }
+  const isAnyDead = layout.nodes.some(({ id }) => view.isDead(id));
+  const healed = isAnyDead ? coordinateMoves(without(layout, 'goal'), view, plan) : undefined;
+  const dead = healed?.nodes.filter(({ leaving }) => leaving === 'dead').map(({ id }) => id) ?? [];
+  if (healed !== undefined && dead.length > 0) return { ...healed, failure: splitEndedByHealing(dead) };
+  return view.splitStep === 'commit' ? nextEpoch(layout, commitSplit(layout)) : undefined;
+}
+
+function splitEndedByHealing(dead: readonly NodeId[]): string {
+  return `the split was cancelled, because the cluster has to rebuild the replicas of ${nodeNames(dead.slice(0, 10))}; nothing was lost, repeat the command when that is done`;
+}
+
+function coordinateMoves(layout: Layout, view: CoordinatorView, plan?: Planner): Layout | undefined {
   const dead = new Set(layout.nodes.map(({ id }) => id).filter((id) => view.isDead(id)));
   const kept = keepRolledBackMembers(layout);
   const grown = takeBack(kept, view.spares);

@@ -8,13 +8,17 @@ import { EPOCH_MAX } from '@kvorum/common';
 import { newcomersOf } from '@kvorum/common/internal';
 import { cancelMove, without } from './moves.ts';
 import { markNodes, nextEpoch, nodeIdsOf } from './roster.ts';
+import { hasCommittedSplit } from './split.ts';
 
 /** Keeps any text within the 1,024 bytes that a layout has for it. */
 const FAILURE_LENGTH_MAX = 340;
 
-/** The next layout, without the goal and with `failure` set. Returns undefined if no change is in progress. */
+/**
+ * The next layout, without the goal and with `failure` set. Returns undefined if no change is in progress, or if a
+ * split has committed.
+ */
 export function cancelChange(layout: Layout, failure: string): Layout | undefined {
-  if (layout.goal === undefined || layout.epoch >= EPOCH_MAX) return undefined;
+  if (layout.goal === undefined || hasCommittedSplit(layout) || layout.epoch >= EPOCH_MAX) return undefined;
   const unmarked = markNodes(layout, undefined, ({ leaving }) => leaving !== 'lost');
   return nextEpoch(layout, {
     ...without(unmarked, 'goal'),

@@ -74,6 +74,7 @@ const kinds = [
   // A `forward-by` whose request also has prefixes. It needs cluster version 8.
   'forward-within',
   'time',
+  'split-report',
 ] as const;
 
 /** The longest key that a storage accepts. */
@@ -182,6 +183,10 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       return;
     case 'silence-reply':
       writer.list(message.silences, (w, { node, ms }) => w.uint(node).uint(ms));
+      return;
+    case 'split-report':
+      writer.uint(message.epoch);
+      for (const groups of [message.ready, message.led]) writer.list(groups, (w, group) => w.uint(group));
       return;
     case 'layout':
       writeLayout(writer, message.layout);
@@ -317,6 +322,10 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { type, nodes: reader.list(NODES_MAX, (r) => r.uint()) };
     case 'silence-reply':
       return { type, silences: reader.list(NODES_MAX, (r) => ({ node: r.uint(), ms: r.uint() })) };
+    case 'split-report': {
+      const readGroups = (): GroupId[] => reader.list(PARTITIONS_MAX, (r) => r.uint(PARTITIONS_MAX));
+      return { type, epoch: reader.uint(), ready: readGroups(), led: readGroups() };
+    }
     case 'layout':
       return { type, layout: readLayout(reader) };
     case 'snapshot-request':

@@ -44,6 +44,16 @@ export type ControlMessage =
   | { readonly type: 'spare'; readonly spare: Pick<NodeLayout, 'instance' | 'address' | 'zone'> }
   /** The sender's disk is full. It tells the members of the metadata group in every round. */
   | { readonly type: 'disk-full' }
+  /**
+   * The sender's part in the split of its layout: the groups whose replicas are ready for the commit, and the groups that
+   * it leads after their cut.
+   */
+  | {
+      readonly type: 'split-report';
+      readonly epoch: number;
+      readonly ready: readonly GroupId[];
+      readonly led: readonly GroupId[];
+    }
   /** The coordinator suspects these nodes, and asks when the receiver last reached them. */
   | { readonly type: 'silence-request'; readonly nodes: readonly NodeId[] }
   | { readonly type: 'silence-reply'; readonly silences: readonly Silence[] };

@@ -40,6 +40,7 @@ import { LayoutPoll } from './layout-poll.ts';
 import { proposeLayout } from './propose-layout.ts';
 import { Planning } from './planning.ts';
 import { Spares } from './spares.ts';
+import { splitReportOf, SplitReports } from './split-reports.ts';
 import { Witnesses } from './witnesses.ts';
 
 interface ControlPorts {
@@ -73,6 +74,7 @@ export class ControlPlane {
   readonly #layoutPoll: LayoutPoll;
   readonly #log: ChangeLog;
   readonly #idle: IdleChange;
+  readonly #splitReports = new SplitReports();
   /** Undefined until the node is a member. */
   #current: { isProposingZone: boolean; readonly coordinator: Coordinator; readonly witnesses: Witnesses } | undefined;
 
@@ -122,7 +124,12 @@ export class ControlPlane {
     const { settings } = this.#host;
     const send: ControlHost['send'] = (to, message) => this.#host.send(to, message);
     const witnesses = new Witnesses(this.#ports.clock, settings.timings, groups, send);
-    const observations = { spares: this.#spares, arrivals: this.#arrivals, witnesses };
+    const observations = {
+      spares: this.#spares,
+      arrivals: this.#arrivals,
+      witnesses,
+      splitReports: this.#splitReports,
+    };
     const coordinator = new Coordinator(this.#ports, settings, groups, observations, this.#planning);
     this.#current = { isProposingZone: false, coordinator, witnesses };
     this.#log.warnOfMajorityHosts(groups.layout);
@@ -160,6 +167,8 @@ export class ControlPlane {
         return this.#spares.note(message.spare);
       case 'disk-full':
         return this.#current?.coordinator.onDiskFull(from);
+      case 'split-report':
+        return this.#splitReports.onReport(from, message);
       case 'silence-request':
         return this.#current?.witnesses.onRequest(from, message.nodes);
       case 'silence-reply':
@@ -182,9 +191,10 @@ export class ControlPlane {
     if (groups?.isNamed === true) this.#layoutPoll.onHeartbeatRound(groups);
     const member = this.#member();
     if (member === undefined) return;
-    if (this.#ports.logStorage.isFull || this.#ports.logStorage.space?.isLow === true) {
-      this.#tell(member, member.layout.groups[METADATA_GROUP]?.members ?? [], { type: 'disk-full' });
-    }
+    const coordinators = member.layout.groups[METADATA_GROUP]?.members ?? [];
+    if (this.#ports.logStorage.isFull || this.#ports.logStorage.space?.isLow === true)
+      this.#tell(member, coordinators, { type: 'disk-full' });
+    if (member.layout.goal?.partitions !== undefined) this.#tell(member, coordinators, splitReportOf(member));
     this.#arrivals.onHeartbeatRound(member);
     this.#idle.onHeartbeatRound(member);
     this.#recordZone(member);

@@ -7,15 +7,17 @@
  */
 import type { Clock, Layout, Logger, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
-import { newcomersOf } from '@kvorum/common/internal';
+import { newcomersOf, plannedCountsOf } from '@kvorum/common/internal';
 import type { CoordinatorView } from '../../layout/coordinate.ts';
 import { coordinate } from '../../layout/coordinate.ts';
 import { rollBack } from '../../layout/roll-back.ts';
+import { dueSplitStep, hasCommittedSplit, hostsPartition, lacksSpace } from '../../layout/split.ts';
 import type { Member } from '../membership/member.ts';
 import type { Arrivals } from './arrivals.ts';
 import type { Planning } from './planning.ts';
 import { proposeLayout } from './propose-layout.ts';
 import type { Spares } from './spares.ts';
+import type { SplitReports } from './split-reports.ts';
 import type { Witnesses } from './witnesses.ts';
 
 interface CoordinatorPorts {
@@ -27,6 +29,7 @@ interface Observations {
   readonly spares: Spares;
   readonly arrivals: Arrivals;
   readonly witnesses: Witnesses;
+  readonly splitReports: SplitReports;
 }
 
 /**
@@ -96,7 +99,10 @@ export class Coordinator {
     const ids = layout.nodes.map(({ id }) => id);
     // A rollback frees space at its target. Healing would fill it again at once, whereas an operator may have freed
     // space.
-    const isHealing = layout.goal === undefined || layout.nodes.some(({ leaving }) => leaving === 'dead');
+    const isHealing =
+      layout.goal === undefined ||
+      layout.goal.partitions !== undefined ||
+      layout.nodes.some(({ leaving }) => leaving === 'dead');
     const fullForMs = isHealing ? timings.fullDiskPauseMs : this.#reportIntervalMs();
     const suspects = ids.filter((id) => !groups.answers(id) && !arrivals.has(id));
     witnesses.ask(suspects);
@@ -107,6 +113,7 @@ export class Coordinator {
     const dead = mayJudge ? down.filter((id) => witnesses.silentForMs(id) >= timings.deadAfterMs) : [];
     const lost = mayJudge ? down.filter((id) => witnesses.silentForMs(id) >= timings.lostAfterMs) : [];
     const spares = mayJudge ? this.#observations.spares.waiting(layout) : [];
+    const splitStep = this.#dueSplitStep(layout);
 
     const input = [
       layout.epoch,
@@ -115,6 +122,7 @@ export class Coordinator {
       lost.join(),
       dead.join(),
       spares.map(({ instance }) => instance).join(),
+      splitStep,
     ].join(' ');
     if (input === this.#idleInput) return;
     const view: CoordinatorView = {
@@ -124,6 +132,7 @@ export class Coordinator {
       isDead: (node) => dead.includes(node),
       spares,
       movesPerNodeMax: limits.movesPerNodeMax,
+      splitStep,
     };
     const isWanted = (): boolean => this.#leadingSinceMs !== undefined && groups.layout === layout;
     this.#planning.run(
@@ -132,14 +141,23 @@ export class Coordinator {
       (next) => {
         if (next !== undefined) return this.#propose(next);
         this.#idleInput = input;
-        this.#warnOfUnhealed(layout, dead);
+        if (!hasCommittedSplit(layout)) this.#warnOfUnhealed(layout, dead);
       },
     );
   }
 
+  #dueSplitStep(layout: Layout): CoordinatorView['splitStep'] {
+    if (layout.goal?.partitions === undefined) return undefined;
+    const isLive = (node: NodeId): boolean => this.#groups.answers(node);
+    return dueSplitStep(layout, this.#observations.splitReports.viewUnder(layout, isLive));
+  }
+
   #rollBackIfFull(layout: Layout): Layout | undefined {
     for (const node of this.#fullMs.keys()) {
-      if (!this.isFull(node) || !awaitsReplica(layout, node)) continue;
+      if (!this.isFull(node)) continue;
+      if (plannedCountsOf(layout) !== undefined && hostsPartition(layout, node))
+        return rollBack(layout, `the split was cancelled without loss: ${lacksSpace(node)}`);
+      if (!awaitsReplica(layout, node)) continue;
       const reason = `the disk of ${nodeName(node)} is full; free some space there and repeat the change, or drain that node`;
       return rollBack(layout, reason);
     }

@@ -3,8 +3,8 @@
  * group: a new address, a replacement node or a higher cluster version.
  *
  * State: the current layout, and the addresses that members have reported since. Invariants: the layout's cluster id is
- * fixed; its epoch only grows; its cluster version never falls; no hosted group changes its protocol. Every proposal is
- * a compare-and-swap on the layout that it was derived from.
+ * fixed; its epoch only grows; its cluster version never falls; only splits change its partitions; no hosted group
+ * changes its protocol. Every proposal is a compare-and-swap on the layout that it was derived from.
  */
 import type {
   Address,
@@ -19,6 +19,7 @@ import type {
   Settings,
 } from '@kvorum/common';
 import { clusterVersionOf, formatAddress, isSameAddress, METADATA_GROUP, nodeName } from '@kvorum/common';
+import { countsOf } from '@kvorum/common/internal';
 import { majorityOf } from '@kvorum/consensus';
 import { applyChange } from '../../layout/apply-change.ts';
 import { layoutChange, storedLayout } from '../../layout/replicated-layout.ts';
@@ -218,7 +219,7 @@ export class LayoutManager {
     if (highestNumberIn(layout) > highestNumberIn(this.#layout) + EPOCH_LEAP_MAX)
       return 'a node ID or configuration number is implausibly high';
     if (layout.nodes.some(({ id }) => id > (layout.nodeIds?.last ?? id))) return 'it would assign a node ID twice';
-    if (layout.routing !== this.#layout.routing || layout.groups.length !== this.#layout.groups.length)
+    if (layout.routing !== this.#layout.routing || !continuesCounts(layout, this.#layout))
       return 'it changes the partitioning of the keys';
     if (layout.nodes.some((node) => node.id === self && node.instance !== instance))
       return "it gives this node's ID to another data directory";
@@ -236,6 +237,12 @@ export class LayoutManager {
   #replicatedLayout(): Layout | undefined {
     return storedLayout(this.#host.replicas.get(METADATA_GROUP)?.applied);
   }
+}
+
+/** Whether the layout has had the partitions of the former one, and at most split them since. */
+function continuesCounts(layout: Layout, former: Layout): boolean {
+  const counts = countsOf(layout);
+  return countsOf(former).every((count, splits) => count === counts[splits]);
 }
 
 /** The highest node ID or configuration number in the layout. Later layouts count up from it. */

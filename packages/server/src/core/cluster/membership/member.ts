@@ -33,4 +33,6 @@ export interface Member {
   answers(node: NodeId): boolean;
   missedForMs(node: NodeId): number;
   copiedBytesOf(group: GroupId): number | undefined;
+  /** Whether the replica has its shadows, and holds neither a large transaction nor an unfinished restore. */
+  isReadyToSplit(group: GroupId): boolean;
 }

@@ -129,6 +129,7 @@ function describeChange(change: ClusterChange): string {
     const { preferred } = change.singleLeader;
     return preferred === undefined ? 'leaders single' : `leaders single ${nodeName(preferred)}`;
   }
+  if (change.type === 'partitions') return `partitions ${change.count}`;
   return change.type === 'replication' ? `replication ${change.factor}` : change.type;
 }
 

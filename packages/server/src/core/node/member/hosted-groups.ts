@@ -105,6 +105,11 @@ export class HostedGroups implements Member {
     return this.#parts.receiver.receivedBytesOf(group);
   }
 
+  /** No replica builds shadows yet, so a split waits until it is cancelled. */
+  isReadyToSplit(_group: GroupId): boolean {
+    return false;
+  }
+
   suspects(node: NodeId): boolean {
     return this.#parts.heartbeats.suspects.has(node);
   }

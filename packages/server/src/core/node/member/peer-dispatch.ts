@@ -198,6 +198,7 @@ export class PeerDispatcher {
         return;
       case 'spare':
       case 'disk-full':
+      case 'split-report':
       case 'silence-request':
       case 'silence-reply':
         this.#options.control?.onMessage(from, message);

@@ -1,0 +1,123 @@
+/**
+ * The life of a split in the layout. Stateless; only `beginSplit` changes the epoch. See docs/internals/splits.md.
+ *
+ * 1. `goal.partitions` asks the replicas to prepare. The split can still be cancelled.
+ * 2. The commit adds the children, once every live member and a majority of each group are ready.
+ * 3. The goal becomes a rebalance, once every partition has a leader that has made its cut.
+ *
+ * Invariant: no move starts while the goal names a split, so a child begins on its parent's members.
+ */
+import type { GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
+import { METADATA_GROUP, nodeName, PARTITIONS_MAX } from '@kvorum/common';
+import { countsOf, plannedCountsOf, pluralize, SPLIT_FACTOR_MAX, supports } from '@kvorum/common/internal';
+import { hasQuorum, without } from './moves.ts';
+import type { ChangeOutcome, Refused } from './refusal.ts';
+import { refuse } from './refusal.ts';
+import { nextEpoch } from './roster.ts';
+
+/** What the nodes have reported about the split under the current layout. */
+export interface SplitView {
+  /** Whether the node answers the coordinator. */
+  isLive(node: NodeId): boolean;
+  /** Whether the node's replica has its shadows, and nothing in progress that a cut must not interrupt. */
+  isReady(node: NodeId, group: GroupId): boolean;
+  /** Whether the group has a leader that has made all the cuts of the layout. */
+  isLed(group: GroupId): boolean;
+}
+
+export function beginSplit(layout: Layout, count: number, isFull: (node: NodeId) => boolean): ChangeOutcome {
+  const refused = refuseCount(layout.groups.length - 1, count) ?? refuseNow(layout, isFull);
+  if (refused !== undefined) return refused;
+  return { layout: nextEpoch(layout, { ...without(layout, 'failure'), goal: { rebalance: true, partitions: count } }) };
+}
+
+/** Refuses a change that cannot run beside a split. */
+export function refuseDuringSplit(layout: Layout): Refused | undefined {
+  const count = layout.goal?.partitions;
+  if (count === undefined) return undefined;
+  return refuse(
+    hasCommittedSplit(layout)
+      ? `the split into ${count} partitions has committed, and cannot be stopped; wait until "kvorum cluster status" shows that it is complete`
+      : `a split into ${count} partitions is in progress; wait for its end, or stop it with "kvorum cluster cancel"`,
+  );
+}
+
+/** Whether the goal names a split that only goes forward. */
+export function hasCommittedSplit({ goal, groups }: Layout): boolean {
+  return goal?.partitions === groups.length - 1;
+}
+
+/** The step that the reports allow, if any. The goal must name a split. */
+export function dueSplitStep(layout: Layout, view: SplitView): 'commit' | 'finish' | undefined {
+  const partitions = layout.groups.filter(({ id }) => id !== METADATA_GROUP);
+  if (hasCommittedSplit(layout)) return partitions.every(({ id }) => view.isLed(id)) ? 'finish' : undefined;
+  const isPrepared = ({ id, members }: GroupLayout): boolean =>
+    hasQuorum(members, (node) => !view.isLive(node)) &&
+    members.every((node) => !view.isLive(node) || view.isReady(node, id));
+  return partitions.every(isPrepared) ? 'commit' : undefined;
+}
+
+/** Adds the children of the split in preparation. Each one rotates its parent's members, to spread the leaders. */
+export function commitSplit(layout: Layout): Layout {
+  const count = plannedCountsOf(layout)?.at(-1);
+  if (count === undefined) return layout;
+  const parents = layout.groups.slice(1);
+  const groups = [...layout.groups];
+  for (let range = 1; range < count / parents.length; range += 1) {
+    for (const { members, protocol } of parents) {
+      const first = range % members.length;
+      const rotated = [...members.slice(first), ...members.slice(0, first)];
+      groups.push({ id: groups.length, members: rotated, protocol, configuration: 1 });
+    }
+  }
+  return { ...layout, groups, formerCounts: countsOf(layout) };
+}
+
+function refuseCount(present: number, count: number): Refused | undefined {
+  const now = `the cluster has ${pluralize(present, 'partition')}`;
+  if (count < present) {
+    return refuse(
+      `${now}, and partitions never merge; to have ${count}, restore a backup into a new cluster with "--partitions ${count}"`,
+    );
+  }
+  const largest = present * Math.min(SPLIT_FACTOR_MAX, Math.floor(PARTITIONS_MAX / present));
+  if (largest === present)
+    return refuse(`${now}, and a split would exceed the limit of ${PARTITIONS_MAX}; add nodes to grow the cluster`);
+  if (count > PARTITIONS_MAX)
+    return refuse(
+      `a cluster has at most ${PARTITIONS_MAX} partitions; choose a multiple of ${present} up to ${largest}`,
+    );
+  if (count > present * SPLIT_FACTOR_MAX) {
+    return refuse(
+      `${now}, and one split multiplies them by at most ${SPLIT_FACTOR_MAX}; choose up to ${largest}, and split again afterwards`,
+    );
+  }
+  if (count % present === 0) return undefined;
+  const below = count - (count % present);
+  const nearest = [below, below + present].filter((each) => each > present && each <= largest);
+  return refuse(`${now}, and a split multiplies them by a whole number; choose ${nearest.join(' or ')}`);
+}
+
+function refuseNow(layout: Layout, isFull: (node: NodeId) => boolean): Refused | undefined {
+  if (!supports(layout, 'splits')) {
+    return refuse(
+      'a split needs cluster version 8; upgrade every node, and run "kvorum cluster finalize" first',
+      'unsupported-version',
+    );
+  }
+  if (layout.goal !== undefined || layout.groups.some(({ move }) => move !== undefined)) {
+    return refuse(
+      'another change is in progress; wait until "kvorum cluster status" shows its end, or stop it with "kvorum cluster cancel"',
+    );
+  }
+  const full = layout.nodes.find(({ id }) => isFull(id) && hostsPartition(layout, id));
+  return full && refuse(lacksSpace(full.id));
+}
+
+export function hostsPartition({ groups }: Layout, node: NodeId): boolean {
+  return groups.some(({ id, members }) => id !== METADATA_GROUP && members.includes(node));
+}
+
+export function lacksSpace(node: NodeId): string {
+  return `the disk of ${nodeName(node)} has no space for the second copy of its data that a split needs; free some space there or add nodes, and repeat the command`;
+}
