@@ -30,7 +30,9 @@ export async function runChange(
   { yes = false, dryRun = false }: ChangeFlags,
 ): Promise<Report> {
   const { client, signal } = context;
-  const command = request.type === 'replication' || request.type === 'leaders' ? `set ${request.type}` : request.type;
+  const command = ['replication', 'partitions', 'leaders'].includes(request.type)
+    ? `set ${request.type}`
+    : request.type;
   const plan = await client.cluster.plan(request, { signal });
   const json = { command, dryRun, ...plan };
   const isMoving = plan.moves.length > 0 || plan.nodes.some(({ action }) => action === 'remove');
@@ -133,6 +135,8 @@ function nothingToDo(request: ChangeRequest, { nodes }: ChangePlan): string {
       return balanced(nodes);
     case 'replication':
       return `the replication factor is already ${request.factor}`;
+    case 'partitions':
+      return `the cluster already has ${pluralize(request.count, 'partition')}`;
     case 'leaders':
       return `the leaders are already set to ${leadersWords(request)}`;
     case 'cancel':
@@ -148,6 +152,7 @@ function summary(context: ClusterCommandContext, request: ChangeRequest, { nodes
     drain: `removed ${named('remove') || 'the nodes'}; a removed node can be stopped`,
     rebalance: balanced(nodes),
     replication: `the replication factor is ${context.client.layout?.groups[0]?.members.length}`,
+    partitions: `the cluster has ${pluralize((context.client.layout?.groups.length ?? 1) - 1, 'partition')}`,
     leaders: `the leaders are set to ${request.type === 'leaders' ? leadersWords(request) : ''}`,
     cancel: 'the change is cancelled; completed moves stay',
   };
