@@ -16,7 +16,7 @@ class Groups {
     this.#keys = keys;
   }
 
-  readonly ask: AskForPage = (group, query) => {
+  readonly ask: AskForPage = ({ group }, query) => {
     this.asked.push([group, query]);
     const [from, to] = [decodeUtf8(query.key), query.end && decodeUtf8(query.end)];
     const within = (this.#keys[group] ?? []).filter((key) => key >= from && (to === undefined || key < to));
@@ -35,11 +35,12 @@ class Groups {
   };
 }
 
+const addresses = [0, 1, 2].map((group) => ({ group, splits: 0 }));
 const all = { range: keysWith(new Uint8Array()), reverse: false, limit: Infinity };
 
 async function keysOf(groups: Groups, wanted: Partial<typeof all> = {}): Promise<string> {
   const keys: string[] = [];
-  for await (const { key } of scanGroups([0, 1, 2], groups.ask, { ...all, ...wanted }, 'keys'))
+  for await (const { key } of scanGroups(addresses, groups.ask, { ...all, ...wanted }, 'keys'))
     keys.push(decodeUtf8(key));
   return keys.join('');
 }
@@ -61,7 +62,7 @@ describe('a scan of several groups', () => {
   });
 
   it('counts the keys of a range across all groups', async () => {
-    expect(await countGroups([0, 1, 2], groups().ask, all)).toBe(11);
-    expect(await countGroups([0, 1, 2], groups().ask, { ...all, range: keysWith(encodeUtf8('c')) })).toBe(1);
+    expect(await countGroups(addresses, groups().ask, all)).toBe(11);
+    expect(await countGroups(addresses, groups().ask, { ...all, range: keysWith(encodeUtf8('c')) })).toBe(1);
   });
 });

@@ -226,7 +226,7 @@ function requireAllAtOnce(run: Run, neighbours: readonly Neighbour[]): void {
     waiting += AT_ONCE;
     const scan = { type: 'scan', key, end: undefined, reverse: false, detail: 'keys', keysMax: 1 } as const;
     for (let i = 0; i < AT_ONCE; i += 1)
-      core.submit(hasScans ? scan : { type: 'get', key }, SERVED_MS_MAX, onReply, undefined, 1);
+      core.submit(hasScans ? scan : { type: 'get', key }, SERVED_MS_MAX, onReply, undefined, { group: 1, splits: 0 });
   }
   world.runUntil(() => waiting === 0, AT_ONCE_MS_MAX);
   run.longest('many at once answered after ms', world.nowMs - startMs);

@@ -13,7 +13,7 @@ export function setHistory(run: Run, change: Partial<HistoryPolicy>): void {
   let left = world.options.partitions;
   const done = (reply: unknown): void => void (left -= reply instanceof Error ? 0 : 1);
   for (let group = 1; group <= world.options.partitions; group += 1)
-    core.submit({ ...noChange, ...change }, TIMEOUT_MS, done, undefined, group);
+    core.submit({ ...noChange, ...change }, TIMEOUT_MS, done, undefined, { group, splits: 0 });
   const isSet = world.runUntil(() => left === 0, TIMEOUT_MS);
   run.require(isSet, 'no progress in setting the retention of the history');
 }

@@ -183,7 +183,7 @@ export class LevelLoad {
       }
       next();
     };
-    client.core.submit(query, TIMEOUT_MS, done, freshness && { ...freshness, fallback }, group);
+    client.core.submit(query, TIMEOUT_MS, done, freshness && { ...freshness, fallback }, { group, splits: 0 });
   }
 
   /** Exports the key's whole group, and records a read of each key in that group. */

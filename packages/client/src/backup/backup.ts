@@ -33,6 +33,7 @@ import { listMarkedIndexes, readMarks } from './saved-marks.ts';
 import { beginSettingsSection } from './settings-section.ts';
 import { countUserKeys } from './key-counts.ts';
 import type { WaitNotices } from './wait-notices.ts';
+import { addressOf } from '../core/routing/addresses.ts';
 
 /** Options of `backup`, `restore` and `verify`. */
 export interface BackupOptions {
@@ -160,7 +161,7 @@ export async function* backupOf(
     else obstacle = error;
   }
   const pages = new MissingPages();
-  if (totals === undefined) yield* marksBeforeExports(core, settings);
+  if (totals === undefined) yield* marksBeforeExports(core, layout, settings);
   totals ??= { groups: groups.length, ...(yield* groupSections(core, groups, settings, pages)) };
   // In a per-partition backup, a renamed collection's link and pages can be of different moments.
   const checkLinks = () => pages.areVoidInCluster(settings.readValue);
@@ -211,13 +212,14 @@ function snapshotSection(core: ClientCore, settings: SectionSettings): Blocks<Co
 }
 
 /** A record that is older than the backup and has no mark yet has its entries in every later export. */
-async function* marksBeforeExports(core: ClientCore, settings: Settings): Blocks<void> {
+async function* marksBeforeExports(core: ClientCore, layout: Layout, settings: Settings): Blocks<void> {
   const { signal, timeoutMs } = settings;
   const ask: AskGroup = async (group, query) => {
-    const attempt = () => toPromise(submitting(core, query, { group }), signal, undefined, timeoutMs);
+    const attempt = () =>
+      toPromise(submitting(core, query, { address: addressOf(layout, group) }), signal, undefined, timeoutMs);
     return (await retryAsync(retries(settings), attempt, signal)).reply;
   };
-  for await (const block of readMarks(await listMarkedIndexes(core.layout, ask), ask)) yield encodeBlock(block);
+  for await (const block of readMarks(await listMarkedIndexes(layout, ask), ask)) yield encodeBlock(block);
 }
 
 /** Adds the saved entries to `pages`. */

@@ -4,7 +4,7 @@
  *
  * Invariants: a group's pages come in key order, its hidden keys last; no read outlives the export.
  */
-import type { GroupId, KeyRange, ScanQuery } from '@kvorum/common';
+import type { GroupId, KeyRange, Layout, ScanQuery } from '@kvorum/common';
 import { ANY_PAGE, NO_KEY, PAGE_KEYS_MAX } from '@kvorum/common';
 import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import type { MarksBlock } from '../core/backup-blocks.ts';
@@ -21,6 +21,7 @@ import type { BackupEntry } from './backup-file.ts';
 import type { ExportSettings, Part } from './export-group.ts';
 import type { AskGroup } from './saved-marks.ts';
 import { listMarkedIndexes, readMarks } from './saved-marks.ts';
+import { addressOf } from '../core/routing/addresses.ts';
 
 const CONCURRENT_GROUPS_MAX = 4;
 const VISIBLE_KEYS: KeyRange = { start: NO_KEY, end: undefined };
@@ -31,7 +32,8 @@ export async function* exportSnapshot(
   backup: NonNullable<SnapshotOptions['backup']>,
 ): AsyncGenerator<Part | MarksBlock, void, undefined> {
   // This read only finds the preferred coordinator. If it fails, opening the snapshot gives the better reason.
-  const findLeader = submitting(core, ANY_PAGE, { group: COORDINATING_GROUP, hasOwnTimeout: true });
+  const address = addressOf(core.layout as Layout, COORDINATING_GROUP);
+  const findLeader = submitting(core, ANY_PAGE, { address, hasOwnTimeout: true });
   await toPromise(findLeader, signal, undefined, Math.min(timeoutMs, timings.attemptTimeoutMs)).catch(() => undefined);
   const steps = openSnapshot(core, { isResumable: true, waitsBehindOwnPages: true, backup });
   const opening: Action<ClusterSnapshot> = (ms, done) => run(steps, () => clock.monotonicMs(), ms, done);
@@ -45,7 +47,7 @@ export async function* exportSnapshot(
   const ask: AskGroup = (group, query) =>
     toPromise(snapshot.ask(group, query, query.type), reads.signal, undefined, timeoutMs);
   try {
-    const marked = listMarkedIndexes(core.layout, ask);
+    const marked = listMarkedIndexes(snapshot.layout, ask);
     // It is awaited below, unless the keys fail first.
     marked.catch(() => undefined);
     yield* readGroups(snapshot, timeoutMs, reads.signal);

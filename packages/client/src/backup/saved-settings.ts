@@ -6,7 +6,7 @@
  */
 import type { ErrorCode, GroupId, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, KvorumError, mapKeyToBytes } from '@kvorum/common';
-import type { HistoryPolicy, HistorySetCommand } from '@kvorum/common/internal';
+import type { GroupAddress, HistoryPolicy, HistorySetCommand } from '@kvorum/common/internal';
 import { dataGroups, DEFAULT_HISTORY_POLICY, KEYSPACE_EVENTS_KEY, READ_HISTORY_POLICY } from '@kvorum/common/internal';
 import { hasLog } from '../core/data-path/admission.ts';
 import type { SavedSettings } from '../core/backup-settings.ts';
@@ -18,6 +18,8 @@ import type { CallOptions } from '../calls/key-value.ts';
 import type { RestoreOmission } from './omissions.ts';
 import { FIRST_GROUP } from '../cluster/restore-markers.ts';
 import type { RestoreNotes } from '../history/restore-notes.ts';
+import { addressOf } from '../core/routing/addresses.ts';
+import { repeatAfterSplit } from '../calls/across-splits.ts';
 
 type Setting = keyof HistoryPolicy | 'keyspaceEvents';
 
@@ -62,7 +64,8 @@ export async function readClusterSettings(
   options: CallOptions,
 ): Promise<SavedSettings> {
   if (!hasLog(layout)) return DEFAULT_SETTINGS;
-  const history = await changePolicy(context, FIRST_GROUP, {}, options).catch(unlessAdmin);
+  const readPolicy = () => changePolicy(context, addressOf(context.core.layout ?? layout, FIRST_GROUP), {}, options);
+  const history = await repeatAfterSplit(readPolicy).catch(unlessAdmin);
   if (history === undefined) return DEFAULT_SETTINGS;
   const events = await readEvents(context, options);
   return { history, keyspaceEvents: eventFlagsIn(events?.value) };
@@ -161,18 +164,19 @@ async function swapEvents({ context, options }: Target, expectedVersion: Version
 
 /** Rejects unless the sender is an admin. */
 function readPolicies({ context, layout, options }: Target): Promise<(readonly [GroupId, HistoryPolicy])[]> {
-  const read = async (group: GroupId) => [group, await changePolicy(context, group, {}, options)] as const;
+  const read = async (group: GroupId) =>
+    [group, await changePolicy(context, addressOf(layout, group), {}, options)] as const;
   return Promise.all(dataGroups(layout).map(read));
 }
 
 async function copyFields(
-  { context, options }: Target,
+  { context, layout, options }: Target,
   group: GroupId,
   policy: HistoryPolicy,
   fields: readonly (keyof HistoryPolicy)[],
 ): Promise<void> {
   const change = Object.fromEntries(fields.map((field) => [field, policy[field]]));
-  if (fields.length > 0) await changePolicy(context, group, change, options);
+  if (fields.length > 0) await changePolicy(context, addressOf(layout, group), change, options);
 }
 
 function readEvents(context: ClientContext, options: CallOptions) {
@@ -182,7 +186,7 @@ function readEvents(context: ClientContext, options: CallOptions) {
 /** Returns the group's policy after the change. */
 async function changePolicy(
   context: ClientContext,
-  group: GroupId,
+  address: GroupAddress,
   change: Partial<HistoryPolicy>,
   options: CallOptions,
 ): Promise<HistoryPolicy> {
@@ -191,7 +195,7 @@ async function changePolicy(
     ...change,
     isDetailed: true,
   };
-  const result = resultIn((await context.submit(command, options, undefined, group)).reply);
+  const result = resultIn((await context.submit(command, options, undefined, address)).reply);
   if (result.type !== 'history-policy') throw unexpected(result);
   return result;
 }

@@ -6,7 +6,8 @@
  */
 import type { Address, CancelTimer, Clock, GroupId, Layout, Random } from '@kvorum/common';
 import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
-import { dataGroups, reportViolationsTo } from '@kvorum/common/internal';
+import type { GroupAddress } from '@kvorum/common/internal';
+import { reportViolationsTo } from '@kvorum/common/internal';
 import { backgroundClock, SystemClock } from '../adapters/system-clock.ts';
 import { SystemRandom } from '../adapters/system-random.ts';
 import { warnOfViolation } from '../adapters/violation-warning.ts';
@@ -39,6 +40,7 @@ import { servedBy } from './boundary/results.ts';
 import { TracedCore } from './boundary/tracing.ts';
 import type { OpenTransport } from './connections/transport.ts';
 import { outsideAttempts } from './boundary/enclosing-attempts.ts';
+import { addressesOf } from '../core/routing/addresses.ts';
 
 export interface ContextOptions {
   readonly servers: readonly Address[];
@@ -145,12 +147,17 @@ export class ClientContext {
   }
 
   /** The groups that hold keys. */
-  async dataGroups(options: CallOptions): Promise<GroupId[]> {
-    return dataGroups(this.core.layout ?? (await this.ready(options)));
+  async dataGroups(options: CallOptions): Promise<GroupAddress[]> {
+    return addressesOf(this.core.layout ?? (await this.ready(options)));
   }
 
-  /** Runs an operation. `group` addresses one that is not routed by its key. Throws if the options are invalid. */
-  submit(operation: Operation, options: CallOptions, freshness?: Freshness, group?: GroupId): Promise<Submitted> {
+  /** Runs an operation. `address` is that of `ClientCore.submit`. Throws if the options are invalid. */
+  submit(
+    operation: Operation,
+    options: CallOptions,
+    freshness?: Freshness,
+    address?: GroupAddress,
+  ): Promise<Submitted> {
     const signal = checkSignal(options);
     const { core, connections } = this;
     const submit: Action<Submitted> = (timeoutMs, done) => {
@@ -160,7 +167,7 @@ export class ClientContext {
         stop(error);
       });
       const hasOwnTimeout = options.timeoutMs !== undefined;
-      const stop = submitting(core, operation, { group, freshness, hasOwnTimeout })(timeoutMs, (outcome) => {
+      const stop = submitting(core, operation, { address, freshness, hasOwnTimeout })(timeoutMs, (outcome) => {
         unwatch();
         const isUnconnected = outcome instanceof KvorumError && core.layout === undefined;
         done(seedFailure ?? (isUnconnected ? connections.explain(outcome) : outcome));

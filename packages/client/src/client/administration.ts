@@ -158,7 +158,7 @@ export async function restore(
     : NO_QUOTAS;
   const ttls = restartsTtls ? ttlsFromNow(context.clock) : ttlsFromBackup(backup, collections, context.clock);
   let outcome: SettingsOutcome | undefined;
-  const expired = await withCommands(core, { timeoutMs, signal }, (execute) => {
+  const expired = await withCommands(core, layout, { timeoutMs, signal }, (execute) => {
     const target: RestoreTarget = {
       layout,
       execute,
@@ -186,7 +186,7 @@ export async function restore(
 export async function setMarks(context: ClientContext, marks: SavedMarks, options: CallOptions): Promise<void> {
   const layout = await requireFeature(context, 'indexes', WITH_MARKS, options);
   const limits = { timeoutMs: context.timeoutOf(options), signal: options.signal };
-  await withCommands(context.core, limits, (execute) => restoreMarks(layout, execute, marks));
+  await withCommands(context.core, layout, limits, (execute) => restoreMarks(layout, execute, marks));
 }
 
 function wantsRestartedTtls(options: RestoreOptions): boolean {

@@ -9,7 +9,8 @@
  */
 import type { Address, GroupId, Layout, NodeId, ReplyBody, RequestBody, Version } from '@kvorum/common';
 import { commandBytes, getBytes, groupOfKey, isQuery, KvorumError } from '@kvorum/common';
-import { definitionOf } from '@kvorum/common/internal';
+import type { GroupAddress } from '@kvorum/common/internal';
+import { definitionOf, splitsOf } from '@kvorum/common/internal';
 import { admissionProblem, routed } from './data-path/admission.ts';
 import { Batcher } from './data-path/batcher.ts';
 import { Channels } from './routing/channels.ts';
@@ -29,13 +30,23 @@ import { Stopwatch } from './state/stopwatch.ts';
 import { isPage, PageBacklog } from './routing/page-backlog.ts';
 import { Streams } from './routing/streams.ts';
 import type { Block, Call, Done, Operation, Task } from './state/task.ts';
-import { groupOf, groupsOf, isUnderWay, openOf, operationOf, reservationOf } from './state/task.ts';
+import {
+  groupOf,
+  groupsOf,
+  isUnderWay,
+  mayBeApplied,
+  openOf,
+  operationOf,
+  reservationOf,
+  splitsOfTask,
+} from './state/task.ts';
 import { failure, QUEUE_FULL, Tasks } from './data-path/tasks.ts';
 import { TokenCheck } from './routing/token-check.ts';
 import { routedHost } from './watch/routed-host.ts';
 import { Watches } from './watch/watches.ts';
 import { Backlog } from './state/window.ts';
 import { WritePath } from './data-path/write-path.ts';
+import { reroute } from './data-path/reroute.ts';
 
 const doNothing = (): void => undefined;
 
@@ -132,14 +143,16 @@ export class ClientCore {
   }
 
   /**
-   * Starts an operation and calls `done` once, possibly before it returns. `group` addresses an operation that no key
-   * routes, such as a scan page, a lease command or a restore marker. A `failed` result arrives as an error with its
-   * code.
+   * Starts an operation and calls `done` once, possibly before it returns. A `failed` result arrives as an error with
+   * its code.
+   *
+   * `address` names the group of an operation that no key routes, such as a scan page, or that was prepared for one
+   * layout. After a split, such an operation fails with a `GroupSplitError`. Any other is routed again.
    */
-  submit(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, group: GroupId = 0): Call {
+  submit(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, address?: GroupAddress): Call {
     const weight = isQuery(operation) ? getBytes(operation.key) : commandBytes(operation);
     const stallMsMax = isPage(operation.type) ? timeoutMs : 0;
-    const call: Call = { operation, group, weight, done, task: undefined, sequence: 0, stallMsMax };
+    const call: Call = { operation, address, splits: 0, weight, done, task: undefined, sequence: 0, stallMsMax };
     const { layout } = this;
     // Overload must not cost the client its leases.
     if (this.isBusy && definitionOf(operation.type).hasPriority !== true) this.#rejectAsBusy(call);
@@ -276,6 +289,7 @@ export class ClientCore {
 
   /** Returns false if the call is invalid, and has failed. */
   #admit(call: Call, layout: Layout): boolean {
+    call.splits = call.address?.splits ?? splitsOf(layout);
     const problem = admissionProblem(call, layout);
     if (problem !== undefined) this.#tasks.end(call, failure(problem.code, problem.message, false));
     else call.operation = routed(call.operation, layout);
@@ -283,7 +297,7 @@ export class ClientCore {
   }
 
   #addToBatch(call: Call, layout: Layout, deadlineMs: number, wanted?: Freshness): void {
-    const group = call.group === 0 ? groupOfKey(layout, call.operation.key) : call.group;
+    const group = call.address?.group ?? groupOfKey(layout, call.operation.key);
     this.#batcher.add(call, this.#channels.of(group), deadlineMs, wanted);
   }
 
@@ -295,7 +309,7 @@ export class ClientCore {
 
   #start(calls: readonly Call[], timeoutMs: number, block?: Block, wanted?: Freshness): void {
     this.#checkForFreeze();
-    const task = this.#tasks.add(calls, timeoutMs, block, wanted, (calls[0] as Call).group);
+    const task = this.#tasks.add(calls, timeoutMs, block, wanted, (calls[0] as Call).address?.group ?? 0);
     if (this.#closed) this.#tasks.fail(task, 'closed', 'the client is closed');
     else if (this.#clusterMismatch !== undefined) {
       // The original cluster may be back for the next operation.
@@ -320,8 +334,14 @@ export class ClientCore {
       this.#tasks.fail(task, 'foreign-session', message);
       return;
     }
+    const isOutdated = splitsOfTask(task) < splitsOf(layout);
+    // A write that may have run must ask its old session, which alone knows the outcome.
+    if (isOutdated && !mayBeApplied(task)) {
+      reroute(this.#tasks, task, layout);
+      return;
+    }
     // The empty key maps to no group; the caller has named one.
-    if (operationOf(task).key.length > 0) task.group = groupOf(task, layout);
+    if (!isOutdated && operationOf(task).key.length > 0) task.group = groupOf(task, layout);
     const channel = this.#channels.of(task.group);
     if (!this.#tasks.isLetIn(task, channel)) return;
     if (isQuery(operationOf(task))) this.#reads.attempt(task, channel);

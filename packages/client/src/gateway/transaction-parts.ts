@@ -145,18 +145,18 @@ export class TransactionParts {
     limit = Infinity,
   ): AsyncGenerator<Scanned, void, undefined> {
     const { ask } = await sourceOf(this.#context, NO_OPTIONS);
-    yield* scanGroups([group], ask, { range, reverse: false, limit }, detail);
+    yield* scanGroups([{ group, splits: 0 }], ask, { range, reverse: false, limit }, detail);
   }
 
   async countIn(group: GroupId, range: KeyRange): Promise<number> {
     const { ask } = await sourceOf(this.#context, NO_OPTIONS);
-    return countGroups([group], ask, { range, reverse: false, limit: Infinity });
+    return countGroups([{ group, splits: 0 }], ask, { range, reverse: false, limit: Infinity });
   }
 
   /** Like `countIn`, page by page and with a summary of the TTLs. */
   async *countWithTtlsIn(group: GroupId, range: KeyRange): AsyncIterable<Page> {
     const { ask } = await sourceOf(this.#context, NO_OPTIONS);
-    yield* countWithTtls(group, ask, range);
+    yield* countWithTtls({ group, splits: 0 }, ask, range);
   }
 
   /** The current versions of ascending keys that have few others between them; undefined for an absent key. */
@@ -187,7 +187,7 @@ export class TransactionParts {
   async historyReach(group: GroupId): Promise<HistoryReach> {
     const filter = filterOf({ start: NO_KEY, end: undefined }, 1, NEVER);
     const query = { ...filter, before: undefined, isDetailed: true } as const;
-    const { reply } = await this.#context.submit(query, NO_OPTIONS, undefined, group);
+    const { reply } = await this.#context.submit(query, NO_OPTIONS, undefined, { group, splits: 0 });
     if (reply.type !== 'history' || reply.reach === undefined) throw unexpected(reply);
     return reply.reach;
   }

@@ -20,7 +20,7 @@ const PATIENCE_MS = 2000;
 
 export async function awaitIndexSweep(context: ClientContext, options: CallOptions): Promise<void> {
   const ask = async (group: GroupId, query: IndexListQuery) =>
-    (await context.submit(query, options, undefined, group)).reply;
+    (await context.submit(query, options, undefined, { group, splits: 0 })).reply;
   let backlogMin = Infinity;
   let progressMs = 0;
   const poll = async (): Promise<undefined | typeof AGAIN> => {

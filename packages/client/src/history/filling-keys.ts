@@ -51,7 +51,10 @@ async function largestKeys(
   for (const group of groups) {
     let before: HistoryPosition | undefined;
     for (let page = 0; page < PAGES_PER_GROUP_MAX; page += 1) {
-      const { reply } = await context.submit({ ...filterOf(range, Infinity), before }, options, undefined, group);
+      const { reply } = await context.submit({ ...filterOf(range, Infinity), before }, options, undefined, {
+        group,
+        splits: 0,
+      });
       if (reply.type !== 'history') throw unexpected(reply);
       for (const change of reply.changes) {
         const { key } = change;

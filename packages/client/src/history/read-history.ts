@@ -45,7 +45,10 @@ export class GroupHistory {
   /** Reads pages until it has a change, or none is left. */
   async fill(): Promise<void> {
     while (this.#changes.length === 0 && this.#query !== undefined) {
-      const { reply } = await this.#context.submit(this.#query, this.#options, undefined, this.group);
+      const { reply } = await this.#context.submit(this.#query, this.#options, undefined, {
+        group: this.group,
+        splits: 0,
+      });
       if (reply.type !== 'history') throw unexpected(reply);
       this.#changes = reply.changes.filter(({ details }) => details?.isPurged !== true).reverse();
       this.logMs = reply.logMs;

@@ -16,6 +16,7 @@ import { fillingKeysText } from './filling-keys.ts';
 import { PageStore } from './pages/page-store.ts';
 import { filterOf, withChecksum } from './read-history.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
+import { addressOf } from '../core/routing/addresses.ts';
 
 /**
  * The options of the requests that end a hold. An aborted or failed revert ends its holds too, and should not wait long
@@ -116,7 +117,9 @@ export class RevertPlan {
     const id = fnv1a(encodeUtf8(`${this.#subject} ${this.toMs}`));
     const command = { type: 'history-hold', key, end, id, isHeld } as const;
     const options = isHeld ? this.#options : RELEASE;
-    const sent = this.groups.map((group) => this.#context.submit(command, options, undefined, group));
+    const sent = this.groups.map((group) =>
+      this.#context.submit(command, options, undefined, addressOf(this.#layout, group)),
+    );
     await Promise.allSettled(sent);
     await Promise.all(sent);
   }
@@ -124,7 +127,7 @@ export class RevertPlan {
   async #read(group: GroupId, part: Partial<HistoryQuery>): Promise<Page> {
     const detail = { isDetailed: true, hasDeadlines: supports(this.#layout, 'pastDeadlines') || undefined } as const;
     const query = { ...filterOf(this.range, Infinity), before: undefined, ...part, ...detail };
-    const { reply } = await this.#context.submit(query, this.#options, undefined, group);
+    const { reply } = await this.#context.submit(query, this.#options, undefined, addressOf(this.#layout, group));
     if (reply.type !== 'history' || reply.reach === undefined) throw unexpected(reply);
     for (const { prefix, timeMs } of reply.reach.gaps) if (timeMs > this.toMs) this.excluded.add(bytesToMapKey(prefix));
     return { ...reply, reach: reply.reach, revision: reply.served.revision };

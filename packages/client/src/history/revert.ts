@@ -169,7 +169,7 @@ async function intactHead(
   let before: HistoryPosition | undefined;
   do {
     const query = { ...filterOf(rangeOfKey(key), Infinity), before, isDetailed: true } as const;
-    const { reply } = await context.submit(query, options, undefined, group);
+    const { reply } = await context.submit(query, options, undefined, { group, splits: 0 });
     if (reply.type !== 'history' || reply.reach === undefined) throw unexpected(reply);
     for (const { revision, value, previous, details } of reply.changes) {
       if (revision > version && value !== undefined && linkOf(value) === id) linkWrites += 1;

@@ -677,11 +677,15 @@ describe('a scan page that its node refuses as busy', () => {
     );
     const query = { type: 'scan', end: undefined, reverse: false, detail: 'count', keysMax: 1000 } as const;
     const done = vi.fn();
-    core.submit({ ...query, key: encodeUtf8('late') }, 5000, done, undefined, 1);
+    core.submit({ ...query, key: encodeUtf8('late') }, 5000, done, undefined, { group: 1, splits: 0 });
     const withOwnTimeout = vi.fn();
-    submitting(core, { ...query, key: encodeUtf8('late') }, { group: 1, hasOwnTimeout: true })(5000, withOwnTimeout);
+    submitting(
+      core,
+      { ...query, key: encodeUtf8('late') },
+      { address: { group: 1, splits: 0 }, hasOwnTimeout: true },
+    )(5000, withOwnTimeout);
     for (let second = 0; second < 20; second += 1) {
-      core.submit({ ...query, key: encodeUtf8('other') }, 5000, () => undefined, undefined, 1);
+      core.submit({ ...query, key: encodeUtf8('other') }, 5000, () => undefined, undefined, { group: 1, splits: 0 });
       clock.advance(1000);
     }
     expect(withOwnTimeout.mock.calls).toMatchObject([[{ code: 'unavailable' }]]);

@@ -40,7 +40,13 @@ function run(commands: readonly [Command, number?][], result: CommandResult, unk
   const core = new ClientCore(ports, [{ host: 'a', port: 1 }]);
   const outcomes: (OperationResult | KvorumError)[] = [];
   for (const [index, [command, group]] of commands.entries())
-    core.submit(command, 5000, (outcome) => (outcomes[index] = outcome), undefined, group);
+    core.submit(
+      command,
+      5000,
+      (outcome) => (outcomes[index] = outcome),
+      undefined,
+      group ? { group, splits: 0 } : undefined,
+    );
   clock.advance(1000);
   return { core, requests, outcomes };
 }

@@ -21,7 +21,10 @@ async function marksOf(bucket: string): Promise<{ ever: number; records: string[
   const marks = { ever: 0, records: [] as string[] };
   for (const { key } of keys.filter(({ keyText }) => /#index#[nu][^,]*,$/.test(keyText)))
     for (const group of dataGroups(context.core.layout)) {
-      const { reply } = await context.submit({ type: 'index-marks', key, after: 0 }, {}, undefined, group);
+      const { reply } = await context.submit({ type: 'index-marks', key, after: 0 }, {}, undefined, {
+        group,
+        splits: 0,
+      });
       marks.ever += reply.state.newestMark;
       for (const { record } of reply.marks) marks.records.push(`${Buffer.from(record)}`.slice(bucket.length + 1));
     }

@@ -87,7 +87,9 @@ export class EngineClient {
   }
 
   submit(operation: Operation, group?: number): OperationResult {
-    return this.call((done) => this.core.submit(operation, TIMEOUT_MS, done, undefined, group));
+    return this.call((done) =>
+      this.core.submit(operation, TIMEOUT_MS, done, undefined, group ? { group, splits: 0 } : undefined),
+    );
   }
 
   grant(renews = true): KeptLease {

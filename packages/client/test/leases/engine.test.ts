@@ -109,7 +109,7 @@ describe('parts', () => {
     const renewal = { type: 'lease-renew', key: NO_KEY, leases: [lease.id] } as const;
     ben.beforeSubmit = (operation) => {
       if (operation.type !== 'lease-link' || operation.part === undefined) return;
-      ben.core.submit(renewal, TIMEOUT_MS, () => undefined, undefined, homeOfLease(lease.id));
+      ben.core.submit(renewal, TIMEOUT_MS, () => undefined, undefined, { group: homeOfLease(lease.id), splits: 0 });
     };
     ben.attach(lease.id, awayOf(lease));
     expect(remainingMsAway(ben, lease)).toBeGreaterThan(0.9 * TTL_MS);

@@ -100,7 +100,7 @@ export class Application {
   }
 
   submit(operation: Operation, done: (reply: Reply) => void, group?: GroupId): void {
-    this.core.submit(operation, this.host.timeoutMs, done, undefined, group);
+    this.core.submit(operation, this.host.timeoutMs, done, undefined, group ? { group, splits: 0 } : undefined);
   }
 }
 

@@ -7,8 +7,9 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { tracingChannel } from 'node:diagnostics_channel';
-import type { Address, ErrorCode, GroupId, NodeId } from '@kvorum/common';
+import type { Address, ErrorCode, NodeId } from '@kvorum/common';
 import { isSameAddress, KvorumError } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import type { Done, Freshness, Operation } from '../../core/index.ts';
 import { ClientCore } from '../../core/index.ts';
 import type { Action } from '../../core/steps/steps.ts';
@@ -87,9 +88,15 @@ export function traceAttempt(attempt: number): void {
 
 /** Adds the node and the attempts of each request to the trace of its call. */
 export class TracedCore extends ClientCore {
-  override submit(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, group?: GroupId): Call {
-    if (pending === 0) return super.submit(operation, timeoutMs, done, wanted, group);
-    return this.#submitTraced(operation, timeoutMs, done, wanted, group);
+  override submit(
+    operation: Operation,
+    timeoutMs: number,
+    done: Done,
+    wanted?: Freshness,
+    address?: GroupAddress,
+  ): Call {
+    if (pending === 0) return super.submit(operation, timeoutMs, done, wanted, address);
+    return this.#submitTraced(operation, timeoutMs, done, wanted, address);
   }
 
   /**
@@ -104,7 +111,7 @@ export class TracedCore extends ClientCore {
    * Submits an operation of a traced call. It is separate from `submit`, so that the hot path allocates no closure
    * context.
    */
-  #submitTraced(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, group?: GroupId): Call {
+  #submitTraced(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, address?: GroupAddress): Call {
     const trace = current.getStore();
     // The core may call back before it returns the call.
     let call: Call | undefined = undefined;
@@ -121,7 +128,7 @@ export class TracedCore extends ClientCore {
       if (pending === 0) done(outcome, asked);
       else current.run(trace, done, outcome, asked);
     };
-    call = super.submit(operation, timeoutMs, onDone, wanted, group);
+    call = super.submit(operation, timeoutMs, onDone, wanted, address);
     return call;
   }
 }

@@ -36,7 +36,7 @@ function fence(
   groups: readonly GroupId[],
   after: Version,
 ): Promise<Map<GroupId, KvorumError>> {
-  return withCommands(context.core, context, async (execute) => {
+  return withCommands(context.core, context.layout, context, async (execute) => {
     const failed = new Map<GroupId, KvorumError>();
     const fenceOne = async (group: GroupId): Promise<void> => {
       try {

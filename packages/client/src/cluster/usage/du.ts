@@ -5,9 +5,9 @@
  * Invariant: memory holds two pages per group and the largest entries, however many segments there are.
  */
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
-import { bytesToMapKey, defaultLimits, groupOfKey, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
-import type { UsageAnswer, UsageQuery, UsageRow, Use } from '@kvorum/common/internal';
-import { addUse, dataGroups, hiddenKinds, noUse, SEPARATOR_BYTES_MAX, SEPARATORS_MAX } from '@kvorum/common/internal';
+import { bytesToMapKey, defaultLimits, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
+import type { GroupAddress, UsageAnswer, UsageQuery, UsageRow, Use } from '@kvorum/common/internal';
+import { addUse, hiddenKinds, noUse, SEPARATOR_BYTES_MAX, SEPARATORS_MAX } from '@kvorum/common/internal';
 import { checkInteger, rangeBytes } from '../../calls/options/arguments.ts';
 import { unlessForeign } from '../../keys/reads/unless-foreign.ts';
 import type { ClientContext } from '../../calls/context.ts';
@@ -18,12 +18,14 @@ import { indexSeparatorAfter } from '../../records/indexes/index-listing.ts';
 import type { UsageOptions, UsageReport } from './usage.ts';
 import { rangeOf } from '../../core/watch/key-selection.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
+import { addressesOf, addressOf, addressOfKey, heirsAfter } from '../../core/routing/addresses.ts';
+import { repeatAfterSplit } from '../../calls/across-splits.ts';
 
 type Segments = Pick<UsageQuery, 'offset' | 'separators'>;
 
 /** A cursor over one range of one group. Names are map keys. */
 interface Source {
-  readonly group: GroupId;
+  readonly address: GroupAddress;
   rest: KeyRange | undefined;
   /** The last names of its last two pages. */
   last: string;
@@ -46,8 +48,8 @@ export async function du({ context, keyScope }: ClientScope, options: UsageOptio
   for (const { length } of separators) checkInteger('the length of a separator', length, 1, SEPARATOR_BYTES_MAX);
   if (separators.length < SEPARATORS_MAX) separators.push(indexSeparatorAfter(prefix).slice());
 
-  const layout = await layoutWithLog(context, 'du', options);
-  const reader = new UsageReader(context, layout, options);
+  await layoutWithLog(context, 'du', options);
+  const reader = new UsageReader(context, options);
   const prefixes = await reader.readablePrefixes(prefix);
   const total = noUse();
   const largest: (Use & { name: string; database: number })[] = [];
@@ -87,13 +89,11 @@ type Page = UsageAnswer & { readonly rest: KeyRange | undefined };
 class UsageReader {
   hasSeenWrites = false;
   readonly #context: ClientContext;
-  readonly #layout: Layout;
   readonly #options: UsageOptions;
   readonly #revisions = new Map<GroupId, Version>();
 
-  constructor(context: ClientContext, layout: Layout, options: UsageOptions) {
+  constructor(context: ClientContext, options: UsageOptions) {
     this.#context = context;
-    this.#layout = layout;
     this.#options = options;
   }
 
@@ -103,7 +103,7 @@ class UsageReader {
    */
   async readablePrefixes(prefix: Uint8Array): Promise<string[]> {
     const asked = bytesToMapKey(prefix);
-    const { allowed } = await this.#ask(1, keysWith(prefix), ONE_ROW);
+    const { allowed } = await repeatAfterSplit(() => this.#ask(addressOf(this.#layout, 1), keysWith(prefix), ONE_ROW));
     this.#revisions.clear();
     if (allowed.length === 0) return [asked];
     const within = [...new Set(allowed.map(bytesToMapKey))].filter((each) => each.startsWith(asked));
@@ -120,10 +120,18 @@ class UsageReader {
   ): Promise<void> {
     const sums = new Map<string, Use>();
     let open = ranges.flatMap((rest) =>
-      dataGroups(this.#layout).map((group): Source => ({ group, rest, last: '', lastBefore: '' })),
+      addressesOf(this.#layout).map((address): Source => ({ address, rest, last: '', lastBefore: '' })),
     );
     const advance = async (source: Source): Promise<void> => {
-      const { rows, rest } = await this.#ask(source.group, source.rest as KeyRange, segments);
+      let page: Page;
+      try {
+        page = await this.#ask(source.address, source.rest as KeyRange, segments);
+      } catch (error) {
+        for (const address of heirsAfter(error, source.address)) open.push({ ...source, address });
+        source.rest = undefined;
+        return;
+      }
+      const { rows, rest } = page;
       await this.#addAttachments(rows);
       [source.rest, source.lastBefore] = [rest, source.last];
       for (const row of rows) {
@@ -139,12 +147,17 @@ class UsageReader {
     }
   }
 
+  get #layout(): Layout {
+    return this.#context.core.layout as Layout;
+  }
+
   async #addAttachments(rows: readonly UsageRow[]): Promise<void> {
     const links = rows.flatMap((row) => row.heads.map((head) => ({ row, head })));
     const add = async ({ row, head }: (typeof links)[number]): Promise<void> => {
       for (let range: KeyRange | undefined = keysWith(head); range !== undefined;) {
-        const group = groupOfKey(this.#layout, head);
-        const page: Page | undefined = await unlessForeign(this.#ask(group, range, ONE_ROW));
+        const rest: KeyRange = range;
+        const ask = () => this.#ask(addressOfKey(this.#layout, head), rest, ONE_ROW);
+        const page = await unlessForeign(repeatAfterSplit(ask));
         if (page === undefined) return;
         for (const use of page.rows) addUse(row, use);
         range = page.rest;
@@ -153,12 +166,12 @@ class UsageReader {
     while (links.length > 0) await Promise.all(links.splice(0, HEADS_AT_ONCE).map(add));
   }
 
-  async #ask(group: GroupId, { start, end }: KeyRange, segments: Segments): Promise<Page> {
-    const { reply } = await this.#context.submit(
+  async #ask(address: GroupAddress, { start, end }: KeyRange, segments: Segments): Promise<Page> {
+    const { reply, group } = await this.#context.submit(
       { type: 'usage', key: start, end, ...segments },
       this.#options,
       undefined,
-      group,
+      address,
     );
     if (reply.type !== 'usage') throw unexpected(reply);
     const { revision } = reply.served;

@@ -18,6 +18,7 @@ import { textDecoder, unexpected } from '../../calls/boundary/results.ts';
 import { checkSize } from '../../calls/options/size.ts';
 import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import type { QuotaAdministration, QuotaLimits, QuotaUsage } from './usage.ts';
+import { addressOf } from '../../core/routing/addresses.ts';
 
 const POLL_MS_MAX = 50;
 const LIMIT_MAX = 2 ** 48;
@@ -107,7 +108,7 @@ function askGroups(
   const query = { type: 'quota-use', key: NO_KEY, epoch: layout.epoch, isExact } as const;
   const answers = dataGroups(layout).map(async (group) => {
     try {
-      const { reply } = await context.submit(query, options, undefined, group);
+      const { reply } = await context.submit(query, options, undefined, addressOf(layout, group));
       if (reply.type !== 'quota-use') throw unexpected(reply);
       return reply.uses;
     } catch (error) {

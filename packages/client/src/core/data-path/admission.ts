@@ -10,10 +10,11 @@ import type { Call, Operation } from '../state/task.ts';
 
 /** Basic operations pass unchecked: the API has validated their arguments, and they are the hot path. */
 export function admissionProblem(
-  { operation, group }: Pick<Call, 'operation' | 'group'>,
+  { operation, address }: Pick<Call, 'operation' | 'address'>,
   layout: Layout,
 ): Problem | undefined {
   if (operationTypes.has(operation.type)) return undefined;
+  const group = address?.group ?? 0;
   if (group >= layout.groups.length) return { code: 'bad-request', message: `the cluster has no group ${group}` };
   return operationProblem(operation, defaultLimits) ?? (hasLog(layout) ? undefined : tagProblem(layout, operation));
 }

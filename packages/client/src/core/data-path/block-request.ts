@@ -20,6 +20,7 @@ export function queryOf(calls: readonly Call[]): Query | GetBlock {
 export class BlockRequest implements ExecuteRequest {
   readonly type = 'execute';
   readonly group: number;
+  readonly splits: number;
   readonly session: number;
   readonly floor: number;
   readonly after: number;
@@ -30,6 +31,7 @@ export class BlockRequest implements ExecuteRequest {
 
   constructor({ group, session, floor, after }: Omit<ExecuteRequest, 'type' | 'commands'>, calls: readonly Call[]) {
     this.group = group;
+    this.splits = (calls[0] as Call).splits;
     this.session = session;
     this.floor = floor;
     this.after = after;

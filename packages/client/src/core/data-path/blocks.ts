@@ -73,7 +73,8 @@ function needsOwnBlock(call: Call): boolean {
 }
 
 function hasRoom(block: Block, call: Call, bytesMax: number): boolean {
-  if (needsOwnBlock(call) || needsOwnBlock(block.calls[0] as Call)) return false;
+  const first = block.calls[0] as Call;
+  if (needsOwnBlock(call) || needsOwnBlock(first) || call.splits !== first.splits) return false;
   const calls = block.calls.length + 1;
   const weight = block.weight + call.weight;
   if (calls > COMMANDS_PER_REQUEST_MAX || weight > COMMAND_BYTES_PER_REQUEST_MAX) return false;

@@ -20,7 +20,7 @@ import type { Refused, Retries, RetriesHost } from './retries.ts';
 import type { ClientPorts } from '../routing/client-ports.ts';
 import type { Routes } from '../routing/routes.ts';
 import type { Call, Task } from '../state/task.ts';
-import { isUnderWay, openOf } from '../state/task.ts';
+import { isUnderWay, openOf, splitsOfTask } from '../state/task.ts';
 import type { Tasks } from './tasks.ts';
 import { OLDER_STATE } from '../routing/token-check.ts';
 
@@ -49,9 +49,11 @@ export class ReadPath {
     task.calls = openOf(task.calls);
     const query = queryOf(task.calls);
     const { freshness } = task;
+    const { group } = channel;
+    const splits = splitsOfTask(task);
     if (freshness === undefined) {
       task.minRevision = channel.seen;
-      this.#send(task, channel, { type: 'read', group: channel.group, query });
+      this.#send(task, channel, { type: 'read', group, splits, query });
       return;
     }
     const { level, ageMsMax } = freshness;
@@ -61,7 +63,7 @@ export class ReadPath {
     const after =
       inOneOrder || level === 'causal' ? { revision: this.#channels.highestRevision, inOneOrder } : undefined;
     if (after !== undefined && !this.#host.requireVerifiedToken(task)) return;
-    this.#send(task, channel, { type: 'local-read', group: channel.group, floor, ageMsMax, after, query });
+    this.#send(task, channel, { type: 'local-read', group, splits, floor, ageMsMax, after, query });
   }
 
   #send(task: Task, channel: GroupChannel, request: GroupRequest): void {

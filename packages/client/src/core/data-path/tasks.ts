@@ -132,10 +132,31 @@ export class Tasks {
 
   /** Splits a task into tasks of `size` open calls. Each call keeps its sequence number and its share of the window. */
   split(task: Task, size = 1): void {
-    const fresh = { block: undefined, bytes: 0, attempt: undefined, attemptEndsMs: Infinity, hedge: undefined };
     const open = openOf(task.calls);
-    const parts = Array.from({ length: Math.ceil(open.length / size) }, (_, at) => {
-      const calls = open.slice(at * size, (at + 1) * size);
+    const batches = Array.from({ length: Math.ceil(open.length / size) }, (_, at) =>
+      open.slice(at * size, (at + 1) * size),
+    );
+    this.#replace(task, batches);
+  }
+
+  /** Replaces a task that never ran with one task per batch. The calls give up their sequence numbers and their window. */
+  restart(task: Task, batches: readonly (readonly Call[])[]): void {
+    const { place, window, bytes } = task;
+    for (const call of openOf(task.calls)) place?.channel.settle(place.session, call.sequence);
+    task.stopWaiting();
+    task.stopWaiting = doNothing;
+    task.place = undefined;
+    task.window = undefined;
+    task.unrefused = undefined;
+    task.overQuota = undefined;
+    task.waitsUntilMs = Infinity;
+    this.#replace(task, batches);
+    if (window !== undefined) this.#leave(window, bytes);
+  }
+
+  #replace(task: Task, batches: readonly (readonly Call[])[]): void {
+    const fresh = { block: undefined, bytes: 0, attempt: undefined, attemptEndsMs: Infinity, hedge: undefined };
+    const parts = batches.map((calls) => {
       this.#lastTask += 1;
       return { ...task, ...fresh, id: this.#lastTask, calls, open: calls.length };
     });
@@ -143,7 +164,7 @@ export class Tasks {
     task.open = 0;
     for (const part of parts) {
       this.#register(part);
-      task.bytes -= part.bytes;
+      if (part.window !== undefined) task.bytes -= part.bytes;
     }
     for (const part of parts) this.#host.attempt(part);
     this.forget(task);

@@ -138,6 +138,10 @@ export class WritePath {
     const [refused] = refusals;
     if (!isUnderWay(task)) return;
     if (task.unrefused === task.attempt && isDefiniteRefusal(answer, refusals)) task.unrefused = undefined;
+    if (refused !== undefined && refusals.every(isAfterCut)) {
+      task.maybeApplied = false;
+      task.unrefused = undefined;
+    }
     task.attempt = undefined;
     task.attemptEndsMs = Infinity;
     if (answer.type === 'lost') this.#retries.onLost(task, channel, node, answer);
@@ -214,6 +218,14 @@ function isDefiniteRefusal(answer: Answer, refusals: readonly Refused[]): boolea
   if (answer.type === 'lost') return false;
   const { body } = answer;
   return body.type === 'refused' ? isDefinite(body) : body.type === 'results' && refusals.every(isDefinite);
+}
+
+/**
+ * Whether the group has refused a command of its log because of a split. It looks into the session first, so no attempt
+ * at that command has run, and none can run later. The refusal of a whole request proves nothing about earlier attempts.
+ */
+function isAfterCut({ code }: Refused): boolean {
+  return code === 'wrong-group';
 }
 
 function isDefinite({ code }: Refused): boolean {

@@ -33,7 +33,9 @@ export function* grantIdempotently(
   const home = groups[idempotency.key.reduce((rest, byte) => (rest * 256 + byte) % groups.length, 0)] as GroupId;
   const id = drawLeaseId(requests.random, home);
   const grant = { type: 'lease-grant', key: NO_KEY, lease: id, ttlMs, remainingMs: ttlMs } as const;
-  const { lease } = yield* perform(requests.send(withIdempotency(grant, idempotency), 'lease', home));
+  const { lease } = yield* perform(
+    requests.send(withIdempotency(grant, idempotency), 'lease', { group: home, splits: 0 }),
+  );
   return yield* keeper.hold(lease, ttlMs, requests.nowMs(), 'tracked');
 }
 

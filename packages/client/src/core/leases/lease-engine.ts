@@ -148,7 +148,7 @@ export class LeaseEngine {
     const lease = drawLeaseId(random, home);
     const sentMs = this.#requests.nowMs();
     const command = { type: 'lease-grant', key: place.namespace ?? NO_KEY, lease, ttlMs, remainingMs: ttlMs } as const;
-    const { grantedAt } = yield* draft.create(lease, this.#requests.send(command, 'lease', home));
+    const { grantedAt } = yield* draft.create(lease, this.#requests.send(command, 'lease', { group: home, splits: 0 }));
     const kept = yield* this.#keeper.hold(lease, ttlMs, sentMs, renews ? 'owned' : 'tracked');
     return this.#keeper.watch(kept, grantedAt);
   }

@@ -46,7 +46,9 @@ export function* listLeases(requests: Requests, namespace: Uint8Array = NO_KEY):
   let pages = dataGroups(yield* requests.layout()).map((group) => ({ group, after: 0 }));
   while (pages.length > 0) {
     const replies = yield* performAll(
-      pages.map(({ group, after }) => requests.send({ type: 'lease-list', key: namespace, after }, 'leases', group)),
+      pages.map(({ group, after }) =>
+        requests.send({ type: 'lease-list', key: namespace, after }, 'leases', { group, splits: 0 }),
+      ),
     );
     for (const reply of replies) leases.push(...reply.leases);
     pages = pages.flatMap(({ group }, index) => {
@@ -91,7 +93,7 @@ export function* revokeLease(
   type: 'lease-revoke' | 'lease-break' = 'lease-revoke',
 ): Steps<boolean> {
   if (!(yield* hasHome(requests, lease))) return false;
-  const revoke = (group: GroupId) => requests.send({ type, key: NO_KEY, lease }, 'revoked', group);
+  const revoke = (group: GroupId) => requests.send({ type, key: NO_KEY, lease }, 'revoked', { group, splits: 0 });
   const home = yield* perform(revoke(homeOfLease(lease)));
   for (const { group } of home.parts) groups.add(group);
   try {
@@ -110,9 +112,12 @@ function areIntact(listed: readonly LeasePart[], found: readonly (RenewedLease |
 
 /** Links a part to a lease in its home group. Without `part`, the command only reads the lease's status. */
 function link(requests: Requests, lease: LeaseId, part?: LeasePart): Action<LeaseStatus> {
-  return requests.send({ type: 'lease-link', key: NO_KEY, lease, part }, 'lease', homeOfLease(lease));
+  return requests.send({ type: 'lease-link', key: NO_KEY, lease, part }, 'lease', {
+    group: homeOfLease(lease),
+    splits: 0,
+  });
 }
 
 function grant(requests: Requests, group: GroupId, { lease, ttlMs, remainingMs }: LeaseStatus): Action<LeaseStatus> {
-  return requests.send({ type: 'lease-grant', key: NO_KEY, lease, ttlMs, remainingMs }, 'lease', group);
+  return requests.send({ type: 'lease-grant', key: NO_KEY, lease, ttlMs, remainingMs }, 'lease', { group, splits: 0 });
 }

@@ -25,7 +25,7 @@ export interface ListedLocks {
 export function* listLocks(requests: Requests, { start, end }: KeyRange, locksMax: number): Steps<ListedLocks> {
   const query = { type: 'lock-list', key: start, end, locksMax } as const;
   const groups = dataGroups(yield* requests.layout());
-  const pages = yield* performAll(groups.map((group) => requests.send(query, 'lock-list', group)));
+  const pages = yield* performAll(groups.map((group) => requests.send(query, 'lock-list', { group, splits: 0 })));
   const [bound] = pages.flatMap(({ next }) => (next === undefined ? [] : bytesToMapKey(next))).sort();
   const complete = pages
     .flatMap(({ locks }) => locks.map((lock) => ({ lock, name: bytesToMapKey(lock.name) })))
@@ -39,7 +39,7 @@ export function* listLocks(requests: Requests, { start, end }: KeyRange, locksMa
 export function* describeLock(requests: Requests, name: Uint8Array): Steps<ListedLock | undefined> {
   const query = { type: 'lock-list', key: name, end: Uint8Array.of(...name, 0), locksMax: 1 } as const;
   const group = groupOfKey(yield* requests.layout(), name);
-  return (yield* perform(requests.send(query, 'lock-list', group))).locks[0];
+  return (yield* perform(requests.send(query, 'lock-list', { group, splits: 0 }))).locks[0];
 }
 
 /**

@@ -54,7 +54,7 @@ export class Renewals {
       renewal.cancelTimer = this.#requests.failAfter(renewal.timeoutMs, (error) => complete(renewal, error));
     }
     const command = { type: 'lease-renew', key: NO_KEY, leases: batch.map(({ lease }) => lease) } as const;
-    const send = this.#requests.send(command, 'renewed', group);
+    const send = this.#requests.send(command, 'renewed', { group, splits: 0 });
     send(timeoutMs, (reply) => {
       for (const [index, renewal] of batch.entries())
         complete(renewal, reply instanceof KvorumError ? reply : reply.leases[index]);

@@ -199,7 +199,7 @@ class LargeAttempt {
 
   #submitting(command: PartCommand | EndPartsCommand): Action<Submitted> {
     const named = { ...command, reservation: this.#id };
-    const submit = submitting(this.#core, named, { group: PARTS_HOME });
+    const submit = submitting(this.#core, named, { address: { group: PARTS_HOME, splits: 0 } });
     return (timeoutMs, done) => submit(Math.min(timeoutMs, this.#options.requestMs), done);
   }
 }

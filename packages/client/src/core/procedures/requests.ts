@@ -14,6 +14,7 @@ import type {
   WatchTarget,
 } from '@kvorum/common';
 import { groupOfKey, KvorumError, PARTITIONS_MAX } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import { definitionOf } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
 import type { Freshness } from '../levels.ts';
@@ -65,16 +66,16 @@ export class Requests {
   }
 
   /**
-   * Submits an operation whose reply has the given type, or one of them. `group` addresses an operation that has no
-   * key.
+   * Submits an operation whose reply has the given type, or one of them. `address` is that of
+   * `ClientCore.submit`.
    */
   send<Type extends Reply['type']>(
     operation: Operation,
     type: Type | readonly Type[],
-    group?: GroupId,
+    address?: GroupAddress,
   ): Action<ReplyOf<Type>> {
     const submit: Action<ReplyOf<Type>> = (timeoutMs, done) =>
-      submitting(this.#core, operation, { group })(timeoutMs, (outcome) => {
+      submitting(this.#core, operation, { address })(timeoutMs, (outcome) => {
         if (outcome instanceof KvorumError) return done(outcome);
         const reply = outcome.reply.type === 'result' ? outcome.reply.result : outcome.reply;
         const isExpected = typeof type === 'string' ? reply.type === type : type.includes(reply.type as Type);
@@ -83,7 +84,7 @@ export class Requests {
     const { layout } = this.#core;
     // A renewal must not be late, and serves many leases.
     if (layout === undefined || definitionOf(operation.type).hasPriority === true) return submit;
-    const target = group ?? groupOfKey(layout, operation.key);
+    const target = address?.group ?? groupOfKey(layout, operation.key);
     const pacer = (this.#pacers[target] ??= new Pacer(this.clock, REQUESTS_PER_GROUP_MAX));
     return pacer.pace(this.#core.keepCaller?.(submit) ?? submit, 'strict');
   }
@@ -137,11 +138,16 @@ export function submitting(
   core: Pick<ClientCore, 'submit' | 'cancel'>,
   operation: Operation,
   {
-    group,
+    address,
     freshness,
     stallMsMax,
     hasOwnTimeout = false,
-  }: { group?: GroupId | undefined; freshness?: Freshness | undefined; stallMsMax?: number; hasOwnTimeout?: boolean },
+  }: {
+    address?: GroupAddress | undefined;
+    freshness?: Freshness | undefined;
+    stallMsMax?: number;
+    hasOwnTimeout?: boolean;
+  },
 ): Action<Submitted> {
   return (timeoutMs, done) => {
     let stopReason: KvorumError | undefined;
@@ -149,7 +155,7 @@ export function submitting(
       if (outcome instanceof KvorumError) done(stopReason ? withOutcome(stopReason, outcome.outcome) : outcome);
       else done({ reply: outcome, group: asked });
     };
-    const call = core.submit(operation, Math.min(timeoutMs, Number.MAX_SAFE_INTEGER), onOutcome, freshness, group);
+    const call = core.submit(operation, Math.min(timeoutMs, Number.MAX_SAFE_INTEGER), onOutcome, freshness, address);
     if (stallMsMax !== undefined) call.stallMsMax = stallMsMax;
     if (hasOwnTimeout && call.stallMsMax !== 0) call.hasOwnTimeout = true;
     return (reason) => {

@@ -20,7 +20,9 @@ import { BackupPatience } from './backup-patience.ts';
 import { connectionLost, errorOf, SnapshotAttachment } from './snapshot-attachment.ts';
 
 export interface ClusterSnapshot {
-  /** The data groups. */
+  /** The layout under which the groups are pinned. It routes the snapshot's keys, even after a split. */
+  readonly layout: Layout;
+  /** The data groups of that layout. */
   readonly groups: readonly GroupId[];
   /**
    * Reads a page, whose entries include their remaining TTLs and leases. `served.revision` is the group's revision in
@@ -142,9 +144,9 @@ function* persist<Result>(
 type Reply<Type> = Extract<Extract<Answer, { type: 'reply' }>['body'], { type: Type }>;
 
 class OpenSnapshot implements ClusterSnapshot {
+  readonly layout: Layout;
   readonly groups: readonly GroupId[];
   readonly #streams: Streams;
-  readonly #layout: Layout;
   readonly #attachment: SnapshotAttachment;
   readonly #options: SnapshotOptions;
   readonly #patience: BackupPatience | undefined;
@@ -153,7 +155,7 @@ class OpenSnapshot implements ClusterSnapshot {
   constructor(streams: Streams, layout: Layout, attachment: SnapshotAttachment, options: SnapshotOptions) {
     this.groups = dataGroups(layout);
     this.#streams = streams;
-    this.#layout = layout;
+    this.layout = layout;
     this.#attachment = attachment;
     this.#options = options;
     this.#patience = options.backup && new BackupPatience(this.#nowMs, options.backup.attempt);
@@ -164,7 +166,7 @@ class OpenSnapshot implements ClusterSnapshot {
   }
 
   get(key: Uint8Array): ReturnType<ClusterSnapshot['get']> {
-    return this.ask(groupOfKey(this.#layout, key), { type: 'get', key }, 'value');
+    return this.ask(groupOfKey(this.layout, key), { type: 'get', key }, 'value');
   }
 
   /** The run has no deadline, because the read moves its own. */

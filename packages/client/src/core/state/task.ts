@@ -17,6 +17,7 @@ import type {
   Version,
 } from '@kvorum/common';
 import { groupOfKey, isQuery, routingKey, unwrapped } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import { groupsOfSteps } from '@kvorum/common/internal';
 import type { Fallback, Freshness } from '../levels.ts';
 import type { Answer, NodeLink, PendingRequest } from '../links/node-link.ts';
@@ -71,8 +72,10 @@ export interface Call {
   hasOwnTimeout?: true;
   /** The operation to send. Admission may replace it, as when a transaction spans several groups. */
   operation: Operation;
-  /** The group that the caller has named; 0 if the operation's key routes it. */
-  readonly group: GroupId;
+  /** The group that the caller has named; undefined if the operation's key routes it. @internal */
+  readonly address: GroupAddress | undefined;
+  /** The number of splits under which the call is routed. All calls of a task have the same. */
+  splits: number;
   /** The size that the call counts against limits. */
   readonly weight: number;
   /** The caller's callback; undefined once it has been called. */
@@ -141,7 +144,7 @@ export interface Task {
   /** A request with the commands that no node has refused. The invariants hold `maybeApplied` against it. @internal */
   unrefused: PendingRequest | undefined;
   /** The write that a quota has refused, while its stand-in is in flight; see stand-in.ts. @internal */
-  overQuota?: { readonly write: Operation; readonly message: string };
+  overQuota?: { readonly write: Operation; readonly message: string } | undefined;
   attempts: number;
   /** The number of immediate retries since the last back-off. */
   atOnce: number;
@@ -195,6 +198,11 @@ export function isUnderWay({ open }: Task): boolean {
 /** Returns the task's first operation. The others have the same group, and are likewise all reads or all writes. */
 export function operationOf({ calls }: Task): Operation {
   return (calls[0] as Call).operation;
+}
+
+/** The number of splits under which the task is routed. */
+export function splitsOfTask({ calls }: Task): number {
+  return (calls[0] as Call).splits;
 }
 
 export function groupOf(task: Task, layout: Layout): GroupId {

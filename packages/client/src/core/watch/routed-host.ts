@@ -1,8 +1,9 @@
 /**
  * The `WatchHost` of a real client: its routes, its channels and its read path.
  */
-import type { GroupId, ScanQuery } from '@kvorum/common';
+import type { ScanQuery } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import type { Channels } from '../routing/channels.ts';
 import type { ClientPorts } from '../routing/client-ports.ts';
 import type { Routes } from '../routing/routes.ts';
@@ -10,7 +11,7 @@ import type { Call, Done } from '../state/task.ts';
 import type { WatchHost } from './watch-host.ts';
 
 export interface PageReader {
-  submit(query: ScanQuery, timeoutMs: number, done: Done, wanted: undefined, group: GroupId): Call;
+  submit(query: ScanQuery, timeoutMs: number, done: Done, wanted: undefined, address: GroupAddress): Call;
   cancel(call: Call): void;
 }
 
@@ -39,7 +40,7 @@ export function routedHost(ports: ClientPorts, routes: Routes, channels: Channel
           else if (outcome.type === 'page') done({ ...outcome, revision: outcome.served.revision });
           else done(new KvorumError('bad-request', `unexpected reply type from the server: ${outcome.type}`));
         });
-      const call = reader.submit(query, timings.watchReadTimeoutMs, onOutcome, undefined, group);
+      const call = reader.submit(query, timings.watchReadTimeoutMs, onOutcome, undefined, { group, splits: 0 });
       return () => {
         isCancelled = true;
         reader.cancel(call);

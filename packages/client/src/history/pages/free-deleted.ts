@@ -24,7 +24,7 @@ const ATTEMPTS_MAX = 8;
 /** Frees the pages that once belonged to a key of the range, or to any key. */
 export async function freeDeleted(context: ClientContext, options: CallOptions, range?: KeyRange): Promise<void> {
   const store = new PageStore(context, options);
-  for (const group of await context.dataGroups(options)) {
+  for (const { group } of await context.dataGroups(options)) {
     // A gateway may turn an owner record into a retention record meanwhile, so those come second.
     await settleAll(store, group, OWNER_RECORDS, async (record) => {
       return !isIn(range, record.value) || freeIfUnlinked(store, group, record);

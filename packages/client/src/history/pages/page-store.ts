@@ -45,7 +45,7 @@ export class PageStore {
 
   async *scanIn(group: GroupId, range: KeyRange): AsyncGenerator<Scanned, void, undefined> {
     const { ask } = await sourceOf(this.#context, this.#options);
-    yield* scanGroups([group], ask, { range, reverse: false, limit: Infinity }, 'values');
+    yield* scanGroups([{ group, splits: 0 }], ask, { range, reverse: false, limit: Infinity }, 'values');
   }
 
   /** The attachments of a collection. The head comes first, also if it is retained. */
@@ -56,7 +56,7 @@ export class PageStore {
 
   async isRestoring(group: GroupId): Promise<boolean> {
     const markers = new RestoreMarkers([group], async (command) =>
-      resultIn((await this.#context.submit(command, this.#options, undefined, group)).reply),
+      resultIn((await this.#context.submit(command, this.#options, undefined, { group, splits: 0 })).reply),
     );
     return (await markers.read()).size > 0;
   }

@@ -1,6 +1,8 @@
 /** `scan`, `keys` and `count`: validates their options and reads pages from every group, or from a cluster snapshot. */
-import type { Answer, GroupId, Query, ScanDetail } from '@kvorum/common';
+import type { Answer, GroupId, Layout, Query, ScanDetail } from '@kvorum/common';
 import { groupOfKey } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
+import { splitsOf } from '@kvorum/common/internal';
 import type { OperationResult } from '../../core/index.ts';
 import type { ClusterSnapshot } from '../../core/procedures/snapshot.ts';
 import { openSnapshot } from '../../core/procedures/snapshot.ts';
@@ -23,6 +25,7 @@ import { runReads, wantsSnapshot } from './snapshot-reads.ts';
 import { known, warnOfUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { KeyScope } from '../../calls/options/key-scope.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
+import { addressesOf, GroupSplitError } from '../../core/routing/addresses.ts';
 
 export async function* scanValues(
   scope: ClientScope,
@@ -83,10 +86,16 @@ async function* scan(
 export type Answered<Type> = Omit<Extract<OperationResult, { type: Type }>, 'served'> & { readonly served: ServedBy };
 
 export interface Source {
-  readonly groups: readonly GroupId[];
+  /** The layout that `groups` are from. */
+  readonly layout: Layout;
+  readonly groups: readonly GroupAddress[];
   readonly ask: AskForPage;
   /** Asks a group. `type` is that of the answer. The request keeps no process alive, and does not delay a close. */
-  readonly query: <Type extends Answer['type']>(group: GroupId, query: Query, type: Type) => Promise<Answered<Type>>;
+  readonly query: <Type extends Answer['type']>(
+    address: GroupAddress,
+    query: Query,
+    type: Type,
+  ) => Promise<Answered<Type>>;
   readonly snapshot?: Pick<ClusterSnapshot, 'keepAlive' | 'release'> & {
     get(key: Uint8Array): Promise<GetResult | undefined>;
   };
@@ -95,27 +104,30 @@ export interface Source {
 export async function sourceOf(context: ClientContext, options: RangeOptions): Promise<Source> {
   if (wantsSnapshot(options)) return snapshotSource(context, options);
   const freshness = checkLevel(options);
-  const query: Source['query'] = async (group, asked, type) => {
-    const { reply } = await context.submit(asked, options, freshness, group);
+  const layout = context.core.layout ?? (await context.ready(options));
+  const query: Source['query'] = async (address, asked, type) => {
+    const { reply, group } = await context.submit(asked, options, freshness, address);
     if (reply.type !== type) throw unexpected(reply);
     return answered(context, reply, group, options);
   };
-  return { groups: await context.dataGroups(options), ask: (group, asked) => query(group, asked, 'page'), query };
+  return { layout, groups: addressesOf(layout), ask: (address, asked) => query(address, asked, 'page'), query };
 }
 
 async function snapshotSource(context: ClientContext, options: CallOptions): Promise<Source> {
-  const layout = context.core.layout ?? (await context.ready(options));
+  if (context.core.layout === undefined) await context.ready(options);
   const opening = openSnapshot(context.core, {
     isResumable: true,
     waitsBehindOwnPages: options.timeoutMs === undefined,
   });
   const snapshot = await runReads(context, opening, options);
-  const query: Source['query'] = async (group, asked, type) => {
+  const { layout } = snapshot;
+  const query: Source['query'] = async ({ group, splits }, asked, type) => {
+    if (splits !== splitsOf(layout)) throw new GroupSplitError(layout);
     const reading = snapshot.ask(group, asked, type);
     const reply = await toPromise(reading, options.signal, 'the read', context.timeoutOf(options));
     return answered(context, reply as OperationResult, group, options);
   };
-  const ask: AskForPage = (group, asked) => query(group, asked, 'page');
+  const ask: AskForPage = (address, asked) => query(address, asked, 'page');
   const get = async (key: Uint8Array): Promise<GetResult | undefined> => {
     const read = await toPromise(snapshot.get(key), options.signal, 'the read', context.timeoutOf(options));
     const reply = { ...read, type: 'value' } as const;
@@ -127,7 +139,8 @@ async function snapshotSource(context: ClientContext, options: CallOptions): Pro
     removeListener();
     snapshot.release();
   }
-  return { groups: snapshot.groups, ask, query, snapshot: { get, keepAlive: () => snapshot.keepAlive(), release } };
+  const groups = addressesOf(layout);
+  return { layout, groups, ask, query, snapshot: { get, keepAlive: () => snapshot.keepAlive(), release } };
 }
 
 function answered<Type>(

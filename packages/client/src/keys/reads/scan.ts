@@ -1,11 +1,14 @@
 /**
  * Scans a range across all groups. Keys are placed by their hash, so every group holds part of every range. The groups'
- * pages are merged in key order as they arrive, and memory holds one page per group, however long the range is.
+ * pages are merged in key order as they arrive, and memory holds one page per group, however long the range is. After
+ * a split, a group's heirs continue with the rest of its range.
  */
-import type { GroupId, KeyRange, Page, PageEntry, ScanDetail, ScanQuery } from '@kvorum/common';
+import type { KeyRange, Page, PageEntry, ScanDetail, ScanQuery } from '@kvorum/common';
 import { bytesToMapKey, PAGE_KEYS_MAX } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import type { ServedBy } from '../../calls/key-value.ts';
 import { timeSlice } from '../../calls/boundary/time-slices.ts';
+import { heirsAfter } from '../../core/routing/addresses.ts';
 
 export interface PartOfRange {
   readonly range: KeyRange;
@@ -26,7 +29,7 @@ export interface GroupPage<Entry extends Keyed = PageEntry> extends Omit<Page, '
 }
 
 export type AskForPage<Entry extends Keyed = PageEntry> = (
-  group: GroupId,
+  address: GroupAddress,
   query: ScanQuery,
 ) => Promise<GroupPage<Entry>>;
 
@@ -37,7 +40,7 @@ export type Scanned<Entry extends Keyed = PageEntry> = Entry & { readonly served
 
 /** A cursor over one group's keys in the range, which fetches them page by page. */
 class Part<Entry extends Keyed> {
-  readonly #group: GroupId;
+  readonly #address: GroupAddress;
   readonly #ask: AskForPage<Entry>;
   readonly #wanted: PartOfRange;
   readonly #detail: ScanDetail;
@@ -48,8 +51,8 @@ class Part<Entry extends Keyed> {
   /** The page's keys as strings, which compare in byte order. */
   #names: readonly string[] = [];
 
-  constructor(group: GroupId, ask: AskForPage<Entry>, wanted: PartOfRange, detail: ScanDetail) {
-    this.#group = group;
+  constructor(address: GroupAddress, ask: AskForPage<Entry>, wanted: PartOfRange, detail: ScanDetail) {
+    this.#address = address;
     this.#ask = ask;
     this.#wanted = wanted;
     this.#detail = detail;
@@ -74,7 +77,7 @@ class Part<Entry extends Keyed> {
     const { start, end } = this.#left;
     const { reverse } = this.#wanted;
     const detail = this.#detail;
-    const page = await this.#ask(this.#group, {
+    const page = await this.#ask(this.#address, {
       type: 'scan',
       key: start,
       end,
@@ -90,6 +93,12 @@ class Part<Entry extends Keyed> {
     return page;
   }
 
+  /** Returns the parts that continue this one after `nextPage` has failed at a split. Throws any other error. */
+  heirsAfter(error: unknown): Part<Entry>[] {
+    const rest = { ...this.#wanted, range: this.#left as KeyRange };
+    return heirsAfter(error, this.#address).map((heir) => new Part(heir, this.#ask, rest, this.#detail));
+  }
+
   take(): Scanned<Entry> | undefined {
     const entry = this.#page?.entries[this.#place];
     this.#place += 1;
@@ -99,21 +108,21 @@ class Part<Entry extends Keyed> {
 
 /** Yields each key of the range once, in order. */
 export async function* scanGroups<Entry extends Keyed>(
-  groups: readonly GroupId[],
+  groups: readonly GroupAddress[],
   ask: AskForPage<Entry>,
   wanted: PartOfRange,
   detail: ScanDetail,
 ): AsyncGenerator<Scanned<Entry>, void, undefined> {
   const parts = groups.map((group) => new Part(group, ask, wanted, detail));
+  const fill = (part: Part<Entry>) =>
+    part.nextPage().catch((error: unknown) => {
+      const heirs = part.heirsAfter(error);
+      parts.splice(parts.indexOf(part), 1, ...heirs);
+    });
   const isBefore = (a: string, b: string): boolean => a < b !== wanted.reverse;
   for (let left = wanted.limit; left > 0; left -= 1) {
     // A page may be empty although others follow it.
-    for (
-      let empty = parts.filter((part) => part.isEmpty);
-      empty.length > 0;
-      empty = empty.filter((part) => part.isEmpty)
-    )
-      await Promise.all(empty.map((part) => part.nextPage()));
+    while (parts.some((part) => part.isEmpty)) await Promise.all(parts.filter((part) => part.isEmpty).map(fill));
     let next: Part<Entry> | undefined;
     for (const part of parts)
       if (part.first !== undefined && (next?.first === undefined || isBefore(part.first, next.first))) next = part;
@@ -125,18 +134,29 @@ export async function* scanGroups<Entry extends Keyed>(
 }
 
 /** Counts the keys in the range. The groups count concurrently. */
-export async function countGroups(groups: readonly GroupId[], ask: AskForPage, wanted: PartOfRange): Promise<number> {
+export async function countGroups(
+  groups: readonly GroupAddress[],
+  ask: AskForPage,
+  wanted: PartOfRange,
+): Promise<number> {
   const counts = groups.map(async (group) => {
-    const part = new Part(group, ask, wanted, 'count');
     let count = 0;
-    for (let page = await part.nextPage(); page !== undefined; page = await part.nextPage()) count += page.count;
+    for await (const page of pagesOf(new Part(group, ask, wanted, 'count'))) count += page.count;
     return count;
   });
   return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
 }
 
 /** Yields the pages that count one group's keys in the range, and summarize their TTLs. */
-export async function* countWithTtls(group: GroupId, ask: AskForPage, range: KeyRange): AsyncIterable<Page> {
-  const part = new Part(group, ask, { range, reverse: false, limit: Infinity }, 'ttl-count');
-  for (let page = await part.nextPage(); page !== undefined; page = await part.nextPage()) yield page;
+export function countWithTtls(group: GroupAddress, ask: AskForPage, range: KeyRange): AsyncIterable<Page> {
+  return pagesOf(new Part(group, ask, { range, reverse: false, limit: Infinity }, 'ttl-count'));
+}
+
+/** Yields the pages of a part, and after a split those of each heir in turn. */
+async function* pagesOf(part: Part<PageEntry>): AsyncIterable<Page> {
+  try {
+    for (let page = await part.nextPage(); page !== undefined; page = await part.nextPage()) yield page;
+  } catch (error) {
+    for (const heir of part.heirsAfter(error)) yield* pagesOf(heir);
+  }
 }

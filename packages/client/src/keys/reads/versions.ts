@@ -4,17 +4,19 @@ import { bytesToMapKey, groupOfKey, PAGE_KEYS_MAX } from '@kvorum/common';
 import { keyAfter } from '@kvorum/common/internal';
 import type { ClientContext } from '../../calls/context.ts';
 import { sourceOf } from './range-reads.ts';
+import { repeatAfterSplit } from '../../calls/across-splits.ts';
+import { addressOf } from '../../core/routing/addresses.ts';
 
 /**
  * Returns the current version of each of the ascending keys, or undefined for an absent one. Only their groups are
  * asked, each for the range from its first key to its last.
  */
-export async function readVersions(
-  context: ClientContext,
-  keys: readonly Uint8Array[],
-): Promise<(Version | undefined)[]> {
-  const layout = context.core.layout ?? (await context.ready({}));
-  const { ask } = await sourceOf(context, {});
+export function readVersions(context: ClientContext, keys: readonly Uint8Array[]): Promise<(Version | undefined)[]> {
+  return repeatAfterSplit(() => readInOneLayout(context, keys));
+}
+
+async function readInOneLayout(context: ClientContext, keys: readonly Uint8Array[]): Promise<(Version | undefined)[]> {
+  const { layout, ask } = await sourceOf(context, {});
   const versions = new Map<string, Version | undefined>();
   const ranges = new Map<GroupId, KeyRange>();
   for (const key of keys) {
@@ -25,7 +27,14 @@ export async function readVersions(
   const reads = Array.from(ranges, async ([group, { start, end }]) => {
     let key: Uint8Array | undefined = start;
     while (key !== undefined) {
-      const page = await ask(group, { type: 'scan', key, end, reverse: false, detail: 'keys', keysMax: PAGE_KEYS_MAX });
+      const page = await ask(addressOf(layout, group), {
+        type: 'scan',
+        key,
+        end,
+        reverse: false,
+        detail: 'keys',
+        keysMax: PAGE_KEYS_MAX,
+      });
       for (const entry of page.entries) {
         const name = bytesToMapKey(entry.key);
         if (versions.has(name)) versions.set(name, entry.version);

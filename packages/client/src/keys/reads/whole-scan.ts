@@ -5,8 +5,8 @@
  * Invariants: the attachments of one value are those of one instant; no key is returned twice; a cluster snapshot
  * does not expire as idle while the consumer is blocked, as an export is by a slow reader.
  */
-import type { CancelTimer, KeyRange } from '@kvorum/common';
-import { equalBytes, groupOfKey, keysWith, mapKeyToBytes, PAGE_KEYS_MAX } from '@kvorum/common';
+import type { CancelTimer, KeyRange, Layout } from '@kvorum/common';
+import { equalBytes, keysWith, mapKeyToBytes, PAGE_KEYS_MAX } from '@kvorum/common';
 import { hiddenKinds, keyAfter, linkOf } from '@kvorum/common/internal';
 import { keyRange } from '../../calls/options/arguments.ts';
 import type { ClientContext } from '../../calls/context.ts';
@@ -17,6 +17,8 @@ import { scanResultOf, sourceOf } from './range-reads.ts';
 import type { Scanned } from './scan.ts';
 import { scanGroups } from './scan.ts';
 import { withStoredText } from '../../calls/boundary/results.ts';
+import { addressOfKey } from '../../core/routing/addresses.ts';
+import { repeatAfterSplit } from '../../calls/across-splits.ts';
 
 /** `isVoid` marks a link that owns no attachments. */
 export type WholeResult = ScanResult & { readonly isVoid?: true };
@@ -80,13 +82,16 @@ function entriesOf({ groups, ask }: Source, range: KeyRange): Entries {
 }
 
 async function* withAttachments(whole: WholeScan, source: Source, entry: Scanned): Entries {
-  const { context, options, returnedIds } = whole;
+  const { context, returnedIds } = whole;
   const id = entry.value && linkOf(entry.value);
   if (id === undefined) return yield entry;
   const range = keysWith(mapKeyToBytes(hiddenKinds.attachment + id));
-  const group = groupOfKey(context.core.layout ?? (await context.ready(options)), range.start);
+  const groupOfPages = () =>
+    addressOfKey(source.snapshot ? source.layout : (context.core.layout as Layout), range.start);
   const read = ({ start: key, end }: KeyRange, keysMax: number) =>
-    source.ask(group, { type: 'scan', key, end, reverse: false, detail: 'values', keysMax });
+    repeatAfterSplit(() =>
+      source.ask(groupOfPages(), { type: 'scan', key, end, reverse: false, detail: 'values', keysMax }),
+    );
   const first = await unlessForeign(read(range, source.snapshot === undefined ? PAGE_KEYS_MAX : 1));
   const records = first && (await unlessForeign(read(keysWith(mapKeyToBytes(hiddenKinds.owner + id)), 1)));
   if (first === undefined || records === undefined)
@@ -106,7 +111,7 @@ async function* withAttachments(whole: WholeScan, source: Source, entry: Scanned
   returnedIds.add(id);
   yield entry;
   for (const each of entries) yield { ...each, served };
-  if (next !== undefined) yield* entriesOf({ ...source, groups: [group] }, { start: next, end: range.end });
+  if (next !== undefined) yield* entriesOf({ ...source, groups: [groupOfPages()] }, { start: next, end: range.end });
   yield { ...owner, served };
 }
 

@@ -122,7 +122,7 @@ async function prepareLeases(
   const rest = (): CallOptions => ({ signal, timeoutMs: Math.max(1, deadlineMs - context.clock.monotonicMs()) });
   const layout = context.core.layout ?? (await context.ready(rest()));
   // A command that will be refused must not extend a lease to another group.
-  const problem = admissionProblem({ operation: command, group: 0 }, layout);
+  const problem = admissionProblem({ operation: command, address: undefined }, layout);
   if (problem !== undefined) throw new KvorumError(problem.code, problem.message);
   const parts = new Map<string, Promise<unknown>>();
   for (const operation of command.operations) {

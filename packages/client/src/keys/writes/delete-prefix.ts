@@ -6,8 +6,9 @@
  *
  * Invariant: when the call settles, no batch is in flight, so the count that it reports is final.
  */
-import type { GroupId, KeyRange } from '@kvorum/common';
+import type { KeyRange } from '@kvorum/common';
 import { DELETE_RANGE_KEYS_MAX, groupsOfPrefix, keysWith, KvorumError } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import { badArgument, badRequest, checkOptions, rangeBytes } from '../../calls/options/arguments.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { Bytes, CallOptions } from '../../calls/key-value.ts';
@@ -15,6 +16,7 @@ import { resultIn, unexpected } from '../../calls/boundary/results.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from './prefix-deletion.ts';
 import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
+import { addressesOf, heirsAfter } from '../../core/routing/addresses.ts';
 
 const GROUPS_AT_ONCE = 8;
 
@@ -33,18 +35,22 @@ export async function deletePrefix(
   if (onProgress !== undefined && typeof onProgress !== 'function')
     throw badArgument('onProgress must be a function', onProgress);
 
-  const groups = groupsOfPrefix(context.core.layout ?? (await context.ready(options)), range.start);
+  const layout = context.core.layout ?? (await context.ready(options));
+  const queue = addressesOf(layout, groupsOfPrefix(layout, range.start)).map((address) => ({ address, ...range }));
   const errors: unknown[] = [];
   let deleted = 0;
   const work = async (): Promise<void> => {
-    for (let group = groups.shift(); group !== undefined; group = groups.shift()) {
-      for (let start: Uint8Array | undefined = range.start; start !== undefined;) {
-        if (errors.length > 0) return;
-        const batch = await deleteBatch(context, group, { start, end: range.end }, options);
-        deleted += batch.count;
-        if (batch.count > 0) onProgress?.(deleted);
-        start = batch.next;
+    for (let rest = queue.shift(); rest !== undefined && errors.length === 0; rest = queue.shift()) {
+      let batch: Batch;
+      try {
+        batch = await deleteBatch(context, rest, options);
+      } catch (error) {
+        for (const address of heirsAfter(error, rest.address)) queue.push({ ...rest, address });
+        continue;
       }
+      deleted += batch.count;
+      if (batch.count > 0) onProgress?.(deleted);
+      if (batch.next !== undefined) queue.unshift({ ...rest, start: batch.next });
     }
   };
   await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, () => work().catch((error: unknown) => errors.push(error))));
@@ -60,23 +66,22 @@ interface Batch {
 
 async function deleteBatch(
   context: ClientContext,
-  group: GroupId,
-  { start: key, end }: KeyRange,
+  { address, start: key, end }: KeyRange & { readonly address: GroupAddress },
   options: CallOptions,
 ): Promise<Batch> {
   const scan = { type: 'scan', key, end, reverse: false, detail: 'count', keysMax: DELETE_RANGE_KEYS_MAX } as const;
-  const { reply: page } = await context.submit(scan, options, undefined, group);
+  const { reply: page } = await context.submit(scan, options, undefined, address);
   if (page.type !== 'page') throw unexpected(page);
   if (page.count === 0) return page;
   const { reply } = await context.submit(
     { type: 'delete-range', key, end: page.next ?? end },
     options,
     undefined,
-    group,
+    address,
   );
   const result = resultIn(reply);
   if (result.type !== 'range-deleted') throw unexpected(result);
-  context.servedBy(reply, group, options);
+  context.servedBy(reply, address.group, options);
   return { count: result.count, next: result.next ?? page.next };
 }
 

@@ -1,6 +1,6 @@
 /** Reads the stored keys of a bucket and its indexes, all at one level or all from one cluster snapshot. */
 import { isUtf8 } from 'node:buffer';
-import type { KeyLifetime, Layout, ScanDetail, Versioned } from '@kvorum/common';
+import type { Answer, GroupId, KeyLifetime, Layout, Query, ScanDetail, Versioned } from '@kvorum/common';
 import { groupsOfPrefix } from '@kvorum/common';
 import { isIndexKey } from '@kvorum/common/internal';
 import type { BucketFormat } from '../buckets/bucket-format.ts';
@@ -8,9 +8,10 @@ import { storedResult, textDecoder, unexpected } from '../../calls/boundary/resu
 import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions, ServedBy } from '../../calls/key-value.ts';
 import { keyBytes, keyRange } from '../../calls/options/arguments.ts';
-import type { Source } from '../../keys/reads/range-reads.ts';
+import type { Answered, Source } from '../../keys/reads/range-reads.ts';
 import { sourceOf } from '../../keys/reads/range-reads.ts';
 import { countWithTtls, scanGroups } from '../../keys/reads/scan.ts';
+import { addressesOf, addressOf } from '../../core/routing/addresses.ts';
 
 export interface Found extends Versioned {
   readonly served: ServedBy;
@@ -38,14 +39,13 @@ export class KeySource {
 
   /** A source with the option `snapshot` must be released. */
   static async open(context: ClientContext, options: GetManyOptions): Promise<KeySource> {
-    const layout = context.core.layout ?? (await context.ready(options));
-    return new KeySource(context, options, layout, await sourceOf(context, options));
+    return new KeySource(context, options, await sourceOf(context, options));
   }
 
-  private constructor(context: ClientContext, options: GetManyOptions, layout: Layout, source: Source) {
+  private constructor(context: ClientContext, options: GetManyOptions, source: Source) {
     this.context = context;
     this.options = options;
-    this.layout = layout;
+    this.layout = source.layout;
     this.#source = source;
   }
 
@@ -57,9 +57,9 @@ export class KeySource {
     );
   }
 
-  /** Asks a group. `type` is that of the answer. Unlike `get`, it keeps no process alive. */
-  get query(): Source['query'] {
-    return this.#source.query;
+  /** Asks a group of `layout`. `type` is that of the answer. Unlike `get`, it keeps no process alive. */
+  query<Type extends Answer['type']>(group: GroupId, query: Query, type: Type): Promise<Answered<Type>> {
+    return this.#source.query(addressOf(this.layout, group), query, type);
   }
 
   /** Omits the keys that are not text, which no bucket can name. With the detail `keys`, the values are empty. */
@@ -67,7 +67,7 @@ export class KeySource {
     const { reverse = false, likelyKeys, prefix = '' } = wanted;
     const groups = groupsOfPrefix(this.layout, Buffer.from(prefix));
     const entries = scanGroups(
-      groups,
+      addressesOf(this.layout, groups),
       this.#source.ask,
       { range: keyRange(wanted), reverse, limit: Infinity, likelyKeys },
       detail,
@@ -89,7 +89,7 @@ export class KeySource {
   /** False if no key with this prefix has a TTL or a lease. */
   async mayExpire(prefix: string): Promise<boolean> {
     const answers = groupsOfPrefix(this.layout, Buffer.from(prefix)).map(async (group) => {
-      for await (const { ttls } of countWithTtls(group, this.#source.ask, keyRange({ prefix })))
+      for await (const { ttls } of countWithTtls(addressOf(this.layout, group), this.#source.ask, keyRange({ prefix })))
         if (ttls?.count !== 0) return true;
       return false;
     });

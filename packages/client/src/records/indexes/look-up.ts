@@ -103,10 +103,10 @@ export class LookUp<Output> {
   /** Reads one entry. */
   async entry(entryKey: string): Promise<Lead | undefined> {
     const key = keyBytes(entryKey);
-    const { layout, query } = this.source;
+    const { layout } = this.source;
     const group = groupOfKey(layout, key);
     if (!supports(layout, 'indexes')) {
-      const { found, served } = await query(group, { type: 'get', key }, 'value');
+      const { found, served } = await this.source.query(group, { type: 'get', key }, 'value');
       this.#onRead?.(entryKey, found, served);
       return found && leadOf(this.index, { ...plainEntry({ key, ...found }), served });
     }

@@ -17,6 +17,7 @@ import { resultIn, unexpected } from '../../calls/boundary/results.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { KeySource } from './key-source.ts';
 import type { StoredIndex } from './stored-index.ts';
+import { addressOf } from '../../core/routing/addresses.ts';
 
 /** The state of an index in every partition. */
 export type Registration = ReadonlyMap<GroupId, IndexState>;
@@ -71,13 +72,13 @@ export async function unregister(source: KeySource, marker: string): Promise<voi
 
 /** Reads a page of a partition's marks above the sequence number `after`. */
 export async function readMarks(
-  { context, options }: KeySource,
+  { context, layout, options }: KeySource,
   { marker }: StoredIndex,
   group: GroupId,
   after: number,
 ): Promise<IndexMarksAnswer> {
   const query = { type: 'index-marks', key: keyBytes(marker), after } as const;
-  const { reply } = await context.submit(query, options, undefined, group);
+  const { reply } = await context.submit(query, options, undefined, addressOf(layout, group));
   if (reply.type !== 'index-marks') throw unexpected(reply);
   return reply;
 }
@@ -99,11 +100,11 @@ async function collect(
 }
 
 async function send(
-  { context, options }: KeySource,
+  { context, layout, options }: KeySource,
   command: IndexRegisterCommand | IndexUnregisterCommand,
   group: GroupId,
 ): Promise<IndexState | undefined> {
-  const result = resultIn((await context.submit(command, options, undefined, group)).reply);
+  const result = resultIn((await context.submit(command, options, undefined, addressOf(layout, group))).reply);
   if (result.type !== 'index-registered') throw unexpected(result);
   return result.state;
 }

@@ -20,6 +20,7 @@ import { warnOfDuplicate } from './index-warnings.ts';
 import type { Lead } from './look-up.ts';
 import { leadOf, LookUp } from './look-up.ts';
 import type { StoredIndex } from './stored-index.ts';
+import { addressesOf } from '../../core/routing/addresses.ts';
 
 /** The most records that a scan reads at once. */
 const READS_AT_ONCE = 64;
@@ -87,12 +88,13 @@ async function* leadsIn(
   { from, to }: Span,
   { reverse = false, likelyMatches = Infinity, isCount = false }: IndexScan,
 ): AsyncGenerator<Lead, void, undefined> {
-  const { index, groups } = lookUp;
+  const { index } = lookUp;
+  const groups = addressesOf(lookUp.source.layout, lookUp.groups);
   const range = keyRange({
     from: index.marker + from.slice(0, HEAD_LENGTH),
     to: index.marker + (to.length > HEAD_LENGTH ? to.slice(0, HEAD_LENGTH) + HIGHEST : to),
   });
-  const ask: AskForPage<IndexEntry> = (group, query) => lookUp.page(group, query, isCount ? 'listed' : 'records');
+  const ask: AskForPage<IndexEntry> = ({ group }, query) => lookUp.page(group, query, isCount ? 'listed' : 'records');
   // The scan may meet the entry of its cursor, and a batch ends only when the lead after it is known.
   const start = () =>
     scanGroups(groups, ask, { range, reverse, limit: Infinity, likelyKeys: likelyMatches + 2 }, 'values');

@@ -32,7 +32,7 @@ export class SweepRig extends SnapshotRig {
 
   run(operation: Operation, group?: GroupId): OperationResult {
     return this.start<OperationResult>((timeoutMs, done) => {
-      this.core.submit(operation, timeoutMs, done, undefined, group);
+      this.core.submit(operation, timeoutMs, done, undefined, group ? { group, splits: 0 } : undefined);
       return () => undefined;
     }).wait();
   }

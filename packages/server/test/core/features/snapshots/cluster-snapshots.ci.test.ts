@@ -329,7 +329,7 @@ describe('a renewal during a pause', () => {
     const rig = filled(3, { settings: settingsWith({ timings: { snapshotPauseMsMin: snapshotPauseMsMax } }) });
     const send = (command: Command) => {
       const done = vi.fn();
-      rig.core.submit(command, 5000, done, undefined, 1);
+      rig.core.submit(command, 5000, done, undefined, { group: 1, splits: 0 });
       return () => done.mock.calls[0]?.[0].result;
     };
     send(grant(1));
