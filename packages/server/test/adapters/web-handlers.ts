@@ -46,6 +46,7 @@ export function fakeNode(pages: Partial<PageSources> = {}, names: readonly strin
     pages: { ...quietPages, ...pages },
     ...admission(settings),
     identity: () => undefined,
+    layout: () => undefined,
     addressOf: () => undefined,
     onClient: (socket) => clients.push(socket),
     peerProtocols: () => peerProtocolsAt(),

@@ -8,10 +8,11 @@ import { createServer, STATUS_CODES } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
-import type { Address, Credential, NodeId, NodeIdentity, ProtocolRange, Settings } from '@kvorum/common';
+import type { Address, Credential, Layout, NodeId, NodeIdentity, ProtocolRange, Settings } from '@kvorum/common';
 import {
   CLIENT_PATH,
   clientProtocols,
+  dialectOf,
   FRAME_BYTES_MAX,
   identityHeaders,
   nodeName,
@@ -55,6 +56,8 @@ export interface WebHandlers {
   readonly createApi?: ((admit: Admit) => Api) | undefined;
   /** Undefined while the node is starting. */
   identity(): NodeIdentity | undefined;
+  /** The layout, if the node knows one. */
+  layout(): Layout | undefined;
   /** Returns a member's address from the layout, unless the member is suspected. */
   addressOf(node: NodeId): Address | undefined;
   /** Called when a client has connected. `stream` is the socket under the WebSocket. */
@@ -277,8 +280,13 @@ function refusalOf(request: IncomingMessage, handlers: WebHandlers): Refusal | u
   const path = pathOf(request);
   const offered = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
   const spoken = spokenAt(path, handlers);
-  if (spoken.choose(offered) === undefined) return { status: 426, reason: describeMismatch(spoken, offered) };
-  const reason = path === PEER_PATH ? handlers.checkPeer(request) : undefined;
+  const chosen = spoken.choose(offered);
+  if (chosen === undefined) return { status: 426, reason: describeMismatch(spoken, offered) };
+  if (path === CLIENT_PATH) {
+    const unfit = dialectOf(spoken.versionOf(chosen)).whyUnfit(handlers.layout());
+    return unfit === undefined ? undefined : { status: 426, reason: unfit };
+  }
+  const reason = handlers.checkPeer(request);
   return reason === undefined ? undefined : { status: 403, reason };
 }
 

@@ -37,6 +37,7 @@ import type { ClientLink } from '../requests/client-endpoint.ts';
 import { ClientEndpoint } from '../requests/client-endpoint.ts';
 import { KeyValueMachine } from '../state/key-value-machine.ts';
 import { RecordCache } from '../state/key-value/record-cache.ts';
+import { endOfStream, refuseOutdated } from './outdated-clients.ts';
 import { nodeStatus } from './status.ts';
 import { describeUncredited } from './uncredited-warning.ts';
 import { NEWEST_VERSION, PREVIOUS_VERSION, versionOf } from '../layout/cluster-version.ts';
@@ -158,7 +159,11 @@ export class NodeCore {
       scrub: ports.scrub,
     });
     this.#endpoint = new ClientEndpoint(
-      (body, responder, link) => this.#requests.dispatch(body, responder, link),
+      (body, responder, link) => {
+        const refused = link.dialect.knowsSplits ? undefined : refuseOutdated(link.dialect, body, local.knownLayout);
+        if (refused === undefined) this.#requests.dispatch(body, responder, link);
+        else responder.reply(refused);
+      },
       () => this.#loop.schedule(),
       settings,
       { clock: ports.clock, requests: this.#measures.requests, metrics: this.#measures.metrics },
@@ -505,6 +510,7 @@ export class NodeCore {
         this.#claim.check(newer, self, () => this.#joiner.reclaimAddress());
         this.#peerCommits.retain(newer.nodes);
         this.#control.onLayout(former, newer, self);
+        this.#endOutdatedStreams(newer);
         observer?.onLayout(former, newer);
         local.persist([layoutRecord(newer), ...this.#recovery.onLayout(former, newer)], done);
         this.#followIfRemoved(groups);
@@ -527,6 +533,13 @@ export class NodeCore {
     this.#control.start(groups);
     groups.start();
     this.#followIfRemoved(groups);
+  }
+
+  #endOutdatedStreams(layout: Layout): void {
+    this.#endpoint.endStreamsWhere(({ dialect }) => {
+      const reason = dialect.whyUnfit(layout);
+      return reason === undefined ? undefined : endOfStream(reason);
+    });
   }
 
   /** A removed node has no peers. It follows the layout by join requests, and starts over if it is added again. */
