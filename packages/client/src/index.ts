@@ -139,6 +139,8 @@ export type {
   MoveProgress,
   NodePlan,
   RecoveryPlan,
+  SplitPlan,
+  SplitProgress,
   StopBlocker,
   StopVerdict,
 } from './cluster/cluster.ts';

@@ -22,6 +22,7 @@ export interface ChangeFlags {
 
 /** Without a terminal, each update of the progress is a line, and lines come at most this often. */
 const PROGRESS_LINE_MS = 1000;
+const SPLIT_CANCELLED = 'the split is cancelled; the partitions are as before';
 export const DRY_RUN = 'Dry run: nothing was changed.';
 
 export async function runChange(
@@ -36,7 +37,8 @@ export async function runChange(
   const plan = await client.cluster.plan(request, { signal });
   const json = { command, dryRun, ...plan };
   const isMoving = plan.moves.length > 0 || plan.nodes.some(({ action }) => action === 'remove');
-  const hasWork = plan.changed || (isMoving && request.type !== 'leaders');
+  const isSplitting = client.layout?.goal?.partitions !== undefined;
+  const hasWork = plan.changed || ((isMoving || isSplitting) && request.type !== 'leaders');
   if (!hasWork) return { json, lines: [`Nothing to do: ${nothingToDo(request, plan)}.`] };
 
   showPlan(context, planLines(request, plan), plan.changed && !yes && !dryRun);
@@ -52,9 +54,13 @@ export async function runChange(
     return client.cluster.change(request, { ...options, onProgress });
   });
   const rest = request.type === 'cancel' ? afterCancel(client, blockedBy) : '';
+  const outcome =
+    request.type === 'cancel' && isSplitting
+      ? ok(context.output, SPLIT_CANCELLED)
+      : summary(context, request, accepted);
   return {
     json: { command, dryRun, ...accepted, blockedBy },
-    lines: [summary(context, request, accepted) + rest],
+    lines: [outcome + rest],
     hasWritten: true,
   };
 }

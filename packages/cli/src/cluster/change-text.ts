@@ -14,11 +14,13 @@ import type { NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { pluralize } from '@kvorum/common/internal';
 import { alignColumns } from '../text/table.ts';
+import { splitPlanLines, splitProgressText } from './split-text.ts';
 
 /** A longer list of moves is cut off; --json has all of them. */
 const MOVES_SHOWN_MAX = 40;
 
-export function planLines(request: ChangeRequest, { nodes, moves, majorityHosts }: ChangePlan): string[] {
+export function planLines(request: ChangeRequest, { nodes, moves, split, majorityHosts }: ChangePlan): string[] {
+  if (split !== undefined) return splitPlanLines(split, nodes);
   const shift = ({ before, after }: NodePlan['replicas']): string =>
     before === after ? String(before) : `${before} -> ${after}`;
   const rows = nodes.map(({ id, address, zone = '-', replicas, leaders, action, down }) => [
@@ -99,7 +101,8 @@ export function recoveryLines({ clusterId, lost, groups, spares = [], majorityHo
 }
 
 /** One line. `total` is the number of moves that the change has had. */
-export function progressLine({ moves, blockedBy }: ChangeProgress, total: number): string {
+export function progressLine({ moves, split, blockedBy }: ChangeProgress, total: number): string {
+  if (split !== undefined) return splitProgressText(split) + (blockedBy === undefined ? '' : `, blocked: ${blockedBy}`);
   if (total === 0) return blockedBy === undefined ? 'no replica has to move' : `blocked: ${blockedBy}`;
   const copying = moves.filter(({ state }) => state === 'copying');
   const bytes = copying.reduce((sum, { copiedBytes }) => sum + copiedBytes, 0);

@@ -21,6 +21,15 @@ import { collectAddresses, parseClientName } from '../arguments/flag-values.ts';
 import type { Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
 
+/** Whether the help leaves out `set partitions`. */
+const HIDES_SPLITS = true;
+
+const splitHelp = `
+Each node first copies its data while the cluster serves, so it needs as much free disk space as it has data. Until then,
+"kvorum cluster cancel" stops the split. Writes then pause briefly. Partitions never merge, more transactions span
+partitions afterwards, and clients of release 0.7 are refused.
+`;
+
 const moreHelp = `
 A change prints its plan, asks for confirmation, shows its progress, and returns when it is complete. --yes skips the question,
 and --dry-run only prints the plan. Ctrl-C detaches: the change continues in the cluster. Repeating a command is safe, and
@@ -108,6 +117,12 @@ function addCommands(program: Command, run: RunAction): void {
     .description('give every group N replicas')
     .argument('<N>', 'an odd number, at most the number of nodes', parseFactor)
     .action((factor: number) => change({ type: 'replication', factor }, set.opts()));
+  set
+    .command('partitions', { hidden: HIDES_SPLITS })
+    .description('split the partitions until there are N')
+    .argument('<N>', 'the present count times a whole number from 2 to 16', parseCount)
+    .addHelpText('after', splitHelp)
+    .action((count: number) => change({ type: 'partitions', count }, set.opts()));
   defineLeaders(set.command('leaders'), run);
   defineHistory(set.command('history'), run);
   defineQuota(set.command('quota'), run);
@@ -147,6 +162,11 @@ async function finalize({ client, output, signal }: ClusterCommandContext): Prom
   const { clusterVersion, changed } = await client.cluster.finalize({ signal });
   const line = ok(output, `the cluster version is ${changed ? 'now' : 'already'} ${clusterVersion}`);
   return { json: { command: 'finalize', clusterVersion, changed }, lines: [line], hasWritten: changed };
+}
+
+function parseCount(text: string): number {
+  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('A count of partitions is a whole number from 1, such as 12.');
 }
 
 function parseFactor(text: string): number {

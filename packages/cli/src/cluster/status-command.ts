@@ -18,12 +18,16 @@ import { leadersText } from './leaders-text.ts';
 import { quotaLines } from './quota-commands.ts';
 import type { ClusterCommandContext } from './run-command.ts';
 import { securityRows, viewSecurity } from './security-view.ts';
+import { splitProgressText } from './split-text.ts';
 import { LOW_DISK, reportForming, reportStatus } from './status-report.ts';
 
 /** The fields that `cluster status --json` adds to those of `client status`. */
 interface Placement extends Pick<ClusterView, 'leaders' | 'spares' | 'removed'> {
   /** The size of the smallest group. */
   readonly replication: number;
+  readonly partitions: number;
+  /** The number of partitions before each split, oldest first. Absent until the first split. */
+  readonly formerPartitions: readonly number[] | undefined;
   readonly members: readonly Member[];
   readonly change: ChangeProgress;
   /** The groups that `recover` has restarted. */
@@ -93,6 +97,8 @@ function placementOf(view: ClusterView, change: ChangeProgress): Placement {
   });
   return {
     replication: Math.min(...layout.groups.map((group) => group.members.length)),
+    partitions: layout.groups.length - 1,
+    formerPartitions: layout.formerCounts,
     leaders,
     members,
     spares,
@@ -102,13 +108,17 @@ function placementOf(view: ClusterView, change: ChangeProgress): Placement {
   };
 }
 
-function placementRows({ replication, leaders, members, change, recovered }: Placement, paint: Paint): string[][] {
-  const { inProgress, moves, blockedBy, failure } = change;
+function placementRows(placement: Placement, paint: Paint): string[][] {
+  const { replication, partitions, formerPartitions, leaders, members, change, recovered } = placement;
+  const { inProgress, moves, split, blockedBy, failure } = change;
+  const progress =
+    split === undefined ? `in progress, ${pluralize(moves.length, 'move')} left` : splitProgressText(split);
   const rows = [
+    ...(formerPartitions ? [['splits', `${[...formerPartitions, partitions].join(' -> ')} partitions`]] : []),
     ['replicas', `${replication} per group`],
     ['leaders', leadersText(leaders)],
     ...memoryRows(members),
-    ['change', inProgress ? paint('yellow', `in progress, ${pluralize(moves.length, 'move')} left`) : 'none'],
+    ['change', inProgress ? paint('yellow', progress) : 'none'],
   ];
   if (blockedBy !== undefined) rows.push(['blocked', paint('red', blockedBy)]);
   if (failure !== undefined) rows.push(['failure', paint('yellow', failure)]);

@@ -67,6 +67,33 @@ export interface NodePlan {
   readonly leaders: { readonly before: number; readonly after: number };
 }
 
+/** What a split costs. */
+export interface SplitPlan {
+  /** The number of partitions before the split. */
+  readonly from: number;
+  /** The number of partitions after the split. */
+  readonly to: number;
+  /** The disk space that each node that answers needs for the split, and has to spare. */
+  readonly disks: readonly {
+    readonly node: NodeId;
+    readonly neededBytes: number;
+    /** `undefined` if the disk has no limit. */
+    readonly spareBytes: number | undefined;
+  }[];
+  /** An estimate of the time that the slowest node needs to copy its data. */
+  readonly durationMs: number;
+  /** The number of open connections from clients of release 0.7, which the cluster refuses after a split. */
+  readonly refusedConnections: number;
+  /** The origins of those connections, as `kvorum cluster clients` lists them. */
+  readonly refusedClients: readonly {
+    readonly node: string;
+    readonly token: string;
+    readonly address: string;
+    readonly name: string;
+    readonly connections: number;
+  }[];
+}
+
 /** What a change does, together with what is left of a change in progress. */
 export interface ChangePlan {
   /** False if the cluster is already in the requested state, or already moving towards it. */
@@ -75,6 +102,8 @@ export interface ChangePlan {
   readonly nodes: readonly NodePlan[];
   /** The pending moves, at most one for each group. */
   readonly moves: readonly GroupMove[];
+  /** Present for a split that has not committed. `nodes` and `moves` do not include its new partitions. */
+  readonly split?: SplitPlan;
   /** The hosts that will hold a group's majority on several nodes. Absent if there are none, or no other hosts. */
   readonly majorityHosts?: readonly string[];
 }
@@ -89,11 +118,20 @@ export interface MoveProgress extends GroupMove {
   readonly blockedBy: string | undefined;
 }
 
+/** The state of a split into `to` partitions. */
+export type SplitProgress =
+  /** The nodes copy their data, and the split can be cancelled. `totalBytes` is an estimate. */
+  | { readonly stage: 'preparing'; readonly to: number; readonly copiedBytes: number; readonly totalBytes: number }
+  /** The split has committed. `serving` counts the partitions that serve under the new count. */
+  | { readonly stage: 'cutting'; readonly to: number; readonly serving: number };
+
 /** The state of the change in progress, whether an operator or self-healing started it. */
 export interface ChangeProgress {
   readonly inProgress: boolean;
   /** The moves that are not complete. */
   readonly moves: readonly MoveProgress[];
+  /** Present during a split, until its new partitions serve. Moves then spread them over the nodes. */
+  readonly split?: SplitProgress;
   /** Why the change as a whole cannot proceed. */
   readonly blockedBy: string | undefined;
   /** Why the last change was cancelled or rolled back. */

@@ -431,6 +431,19 @@ export const metricFamilies = {
     help: 'Groups of the cluster whose members are being changed.',
     labels: { state: ['planned', 'copying', 'cancelled'] },
   },
+  partitions: { kind: 'gauge', unit: 'none', help: 'Partitions of the cluster.', labels: {} },
+  splitting: {
+    kind: 'gauge',
+    unit: 'none',
+    help: 'The value is 1 while a split is in this stage: `preparing` until it commits, then `cutting` until all partitions serve.',
+    labels: { stage: ['preparing', 'cutting'] },
+  },
+  split_copied_bytes: {
+    kind: 'gauge',
+    unit: 'bytes',
+    help: 'Data that this node has copied so far for the split in progress.',
+    labels: {},
+  },
   moves_completed_total: {
     kind: 'counter',
     unit: 'none',

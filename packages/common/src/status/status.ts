@@ -75,8 +75,16 @@ export type NodeStatus = {
   readonly spares?: readonly OutsiderStatus[];
   /** The removed nodes that this member knows to be still running, other than spares. */
   readonly removed?: readonly OutsiderStatus[];
-  /** During a change: the time since this member last got a layout or a part of a replica snapshot. */
+  /** During a change: the time since this member last got a layout or copied a part of a replica. */
   readonly changeIdleMs?: number | undefined;
+  /** What the preparation of a split would take on this member. `spareBytes` is absent if the disk has no limit. */
+  readonly splitNeeds?:
+    | { readonly bytes: number; readonly spareBytes?: number | undefined; readonly durationMs: number }
+    | undefined;
+  /** The progress of the copy, while this member prepares a split. `totalBytes` is an estimate. */
+  readonly shadows?:
+    | { readonly isReady: boolean; readonly copiedBytes: number; readonly totalBytes: number }
+    | undefined;
   readonly transactionAttempts?: TransactionAttempts;
   /** The faults that the node foresees, each as a sentence with its remedy. */
   readonly warnings?: readonly string[];
@@ -179,6 +187,8 @@ export interface GroupStatus extends ReplicaFigures {
   readonly acceptedBallot?: readonly number[] | undefined;
   /** The bytes received so far, while the replica fetches a replica snapshot. */
   readonly copiedBytes?: number | undefined;
+  /** The number of splits whose cuts the replica has applied. Absent for 0. */
+  readonly splits?: number | undefined;
   /** Present while a restore is unfinished; `restored` counts this group's keys. */
   readonly restore?: RestoreStatus | undefined;
   /** Present in group 1. */

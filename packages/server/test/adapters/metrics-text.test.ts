@@ -110,6 +110,9 @@ function filled(): MetricsRegistry {
     metrics.counter('snapshot_transfers_total', { result }).add(1);
   for (const direction of ['sent', 'received'] as const) metrics.counter('snapshot_bytes_total', { direction }).add(9);
   metrics.counter('marks_total', { mark: 'busy' }).add(1);
+  metrics.gauge('partitions').set(4);
+  metrics.gauge('splitting', { stage: 'preparing' }).set(1);
+  metrics.gauge('split_copied_bytes').set(4096);
   metrics.gauge('pending_bytes').set(100);
   metrics.gauge('sessions').set(2);
   metrics.gauge('log_segments').set(1);

@@ -5,6 +5,7 @@ import type { GroupLayout, Layout, Move, NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { newcomersOf } from '@kvorum/common/internal';
 import type { ChangeProgress, MoveProgress } from '../cluster.ts';
+import { describeSplit, splitBlocker } from './split-progress.ts';
 import { stallBlocker } from './stall-blocker.ts';
 import type { Survey } from '../status/survey.ts';
 
@@ -17,6 +18,11 @@ export function describeProgress(survey: Survey): ChangeProgress {
   const { layout } = survey;
   const inProgress = isChanging(layout);
   const moves = layout.groups.flatMap((group) => (group.move ? describeMove(survey, group, group.move) : []));
+  const split = describeSplit(survey);
+  if (split !== undefined) {
+    const blockedBy = anyQuorumBlocker(survey) ?? splitBlocker(survey, split);
+    return { inProgress, moves, split, blockedBy, failure: layout.failure };
+  }
   const blockedBy = inProgress ? (changeBlocker(survey, moves) ?? stallBlocker(survey)) : undefined;
   return { inProgress, moves, blockedBy, failure: layout.failure };
 }
@@ -53,6 +59,10 @@ function changeBlocker(survey: Survey, moves: readonly MoveProgress[]): string |
     ({ id, leaving }) => leaving !== undefined && layout.groups.some(({ members }) => members.includes(id)),
   );
   return stuck && `no live node can take the replicas of ${nodeName(stuck.id)}; add a node, or cancel the change`;
+}
+
+function anyQuorumBlocker({ layout, statuses }: Survey): string | undefined {
+  return layout.groups.flatMap((group) => quorumBlocker(group, (node) => !statuses.has(node)) ?? [])[0];
 }
 
 export function quorumBlocker({ id, members }: GroupLayout, isDown: (node: NodeId) => boolean): string | undefined {

@@ -2,7 +2,7 @@
  * Implements `ClusterChanges`: each call surveys the cluster, submits a change, and waits for its end. Stateless; the
  * layout holds the state of a change, so any client can resume waiting.
  */
-import type { GroupLayout, NodeId } from '@kvorum/common';
+import type { ClusterChange, GroupLayout, NodeId } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { nodeNames } from '@kvorum/common/internal';
 import { badRequest } from '../../calls/options/arguments.ts';
@@ -11,10 +11,11 @@ import { awaitChange } from './await-change.ts';
 import { canStop } from './can-stop.ts';
 import { describePlan, hasNode, majorityHostsOf } from './change-plan.ts';
 import { describeProgress, quorumBlocker } from './change-progress.ts';
-import type { ClusterChanges, ClusterOptions, RecoveryPlan } from '../cluster.ts';
+import type { ChangePlan, ClusterChanges, ClusterOptions, RecoveryPlan } from '../cluster.ts';
 import { fencingIntactGroups } from './recovery-fence.ts';
 import { learnersOf, planRecovery, recoveryChange } from '../status/recovery-plan.ts';
 import { resolveChange } from './resolve-change.ts';
+import { planSplit, requireSplits } from './split-plan.ts';
 import { submitChange } from './submit.ts';
 import type { ClusterContext, Survey } from '../status/survey.ts';
 import { requireAnswer, survey } from '../status/survey.ts';
@@ -39,7 +40,7 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
       const context = await contextOf(options);
       const before = await surveyBeforeChange(context);
       const change = await resolveChange(context, before.layout, request);
-      return describePlan(before, await submitChange(context, before, change, true));
+      return planChange(context, before, change);
     },
 
     async change(request, options = {}) {
@@ -48,9 +49,11 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
       const context = await contextOf(options);
       const before = await surveyBeforeChange(context);
       const change = await resolveChange(context, before.layout, request);
+      // The plan of a split also checks the disks of all nodes.
+      const split = change.type === 'partitions' ? (await planChange(context, before, change)).split : undefined;
       const accepted = await submitChange(context, before, change, false);
       await awaitChange(context, change, accepted, options.onProgress);
-      return describePlan(before, accepted);
+      return { ...describePlan(before, accepted), ...(split && { split }) };
     },
 
     async progress(options = {}) {
@@ -86,6 +89,13 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
       await fencingIntactGroups(context, change, () => awaitChange(context, change, accepted, options.onProgress));
     },
   };
+}
+
+async function planChange(context: ClusterContext, before: Survey, change: ClusterChange): Promise<ChangePlan> {
+  if (change.type === 'partitions') requireSplits(before.layout);
+  const after = await submitChange(context, before, change, true);
+  const split = change.type === 'partitions' ? await planSplit(context, before, after) : undefined;
+  return { ...describePlan(before, after), ...(split && { split }) };
 }
 
 /**

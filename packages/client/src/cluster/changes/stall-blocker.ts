@@ -10,7 +10,7 @@ import { newcomersOf, nodeNames } from '@kvorum/common/internal';
 import type { GroupStatus } from '../status/node-status.ts';
 import type { Survey } from '../status/survey.ts';
 
-const STALLED_MS = 5000;
+export const STALLED_MS = 5000;
 const CANCEL = 'or cancel the change';
 
 export function stallBlocker(survey: Survey): string | undefined {

@@ -19,13 +19,16 @@ export type { RestoreStatus };
 /** Fields that are absent, not undefined, unless the node has reported them. */
 type IfReported<T, Name extends keyof T> = { readonly [Each in Name]?: NonNullable<T[Each]> };
 
+type SplitNeeds = NonNullable<Reported['splitNeeds']>;
+type Shadows = NonNullable<Reported['shadows']>;
+
 /** One node's view of a group that it hosts. */
 export interface GroupStatus
   extends
     Pick<ReportedGroup, 'group' | 'members' | 'leader' | 'leading'>,
     Required<Pick<ReportedGroup, 'ballot' | 'decidedIndex' | 'appliedIndex'>>,
     IfReported<ReportedGroup, 'learner' | 'revision' | 'logLength' | 'copiedBytes' | 'restore'>,
-    IfReported<ReportedGroup, 'configuration' | 'voters' | 'acceptedBallot'>,
+    IfReported<ReportedGroup, 'configuration' | 'voters' | 'acceptedBallot' | 'splits'>,
     IfReported<ReportedGroup, 'intents' | 'oldestIntentAgeMs' | 'oldestIntentHome' | 'commitRecords'>,
     IfReported<ReportedGroup, 'unsettledRecords' | 'orphanedEntries'> {}
 
@@ -35,7 +38,8 @@ export interface NodeStatus
     Pick<Reported, 'node' | 'clusterId' | 'address' | 'epoch' | 'present' | 'wanted' | 'diskStalled'>,
     Pick<Reported, 'release' | 'clusterVersion' | 'clusterVersionMax'>,
     IfReported<Reported, 'diskFull' | 'diskLow' | 'joinProblem' | 'security'>,
-    IfReported<Reported, 'spares' | 'removed' | 'changeIdleMs' | 'transactionAttempts'> {
+    IfReported<Reported, 'spares' | 'removed' | 'changeIdleMs' | 'transactionAttempts'>,
+    IfReported<Reported, 'splitNeeds' | 'shadows'> {
   /** `forming`, `spare`, `member`, `removed` or `stopping`. */
   readonly state: string;
   /** The peers that this node suspects to be down. */
@@ -77,6 +81,8 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
     ...numbersAt(parsed, ['changeIdleMs']),
     ...(isRecord(parsed.security) && { security: securityStatus(parsed.security) }),
     ...(isRecord(parsed.transactionAttempts) && { transactionAttempts: attempts(parsed.transactionAttempts) }),
+    ...(isRecord(parsed.splitNeeds) && { splitNeeds: splitNeeds(parsed.splitNeeds) }),
+    ...(isRecord(parsed.shadows) && { shadows: shadows(parsed.shadows) }),
     groups: records<ReportedGroup>(parsed.groups).map((group) => ({
       group: number(group.group),
       members: Array.isArray(group.members) ? group.members.map(number) : [],
@@ -86,7 +92,7 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
       decidedIndex: number(group.decidedIndex),
       appliedIndex: number(group.appliedIndex),
       ...(group.learner === true && { learner: true }),
-      ...numbersAt(group, ['configuration', 'revision', 'logLength', 'copiedBytes']),
+      ...numbersAt(group, ['configuration', 'revision', 'logLength', 'copiedBytes', 'splits']),
       ...numbersAt(group, ['intents', 'oldestIntentAgeMs', 'oldestIntentHome', 'commitRecords']),
       ...numbersAt(group, ['unsettledRecords', 'orphanedEntries']),
       ...(Array.isArray(group.voters) && { voters: group.voters.map(number) }),
@@ -113,6 +119,14 @@ function securityStatus(security: Unchecked<SecurityStatus>): SecurityStatus {
 
 function attempts({ decided, conflict, aborted, unknown }: Unchecked<TransactionAttempts>): TransactionAttempts {
   return { decided: number(decided), conflict: number(conflict), aborted: number(aborted), unknown: number(unknown) };
+}
+
+function splitNeeds({ bytes, spareBytes, durationMs }: Unchecked<SplitNeeds>): SplitNeeds {
+  return { bytes: number(bytes), spareBytes: optionalNumber(spareBytes), durationMs: number(durationMs) };
+}
+
+function shadows({ isReady, copiedBytes, totalBytes }: Unchecked<Shadows>): Shadows {
+  return { isReady: isReady === true, copiedBytes: number(copiedBytes), totalBytes: number(totalBytes) };
 }
 
 function restoreStatus(restore: Unchecked<RestoreStatus>): RestoreStatus {

@@ -3,8 +3,12 @@
  *
  * Invariant: the epoch and the recovered groups' configuration numbers jump, so they exceed any that the lost nodes
  * reached unseen.
+ *
+ * A split in preparation is dropped if the metadata group has survived. Otherwise the lost nodes may have committed it,
+ * and a surviving log may hold its cut, so the recovery commits it too.
  */
 import type { ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
+import { METADATA_GROUP } from '@kvorum/common';
 import { nodeNames } from '@kvorum/common/internal';
 import type { IsDown, Planner } from './moves.ts';
 import { hasQuorum, hasStarted, replan, replicationOf, without } from './moves.ts';
@@ -12,6 +16,7 @@ import type { ChangeOutcome, Refused } from './refusal.ts';
 import { refuse, refuseUnknown } from './refusal.ts';
 import type { Spare } from './roster.ts';
 import { addNode, markNodes, nextEpoch, targetNodes, usableSpares } from './roster.ts';
+import { commitSplit } from './split.ts';
 
 type Recover = Extract<ClusterChange, { type: 'recover' }>;
 
@@ -28,13 +33,16 @@ export function recover(
   const refused = refuseRecovery(layout, change, isDown);
   if (refused !== undefined) return refused;
 
+  const partitions = layout.groups.length - 1;
   const survivors = new Map(change.groups.map(({ group, members }) => [group, members]));
-  const groups = layout.groups.map((group) => {
-    const members = survivors.get(group.id);
+  const split = survivors.has(METADATA_GROUP) ? commitSplit(layout) : layout;
+  const groups = split.groups.map((group) => {
+    // A child that this recovery adds shares the fate of its parent.
+    const members = survivors.get(group.id === METADATA_GROUP ? group.id : 1 + ((group.id - 1) % partitions));
     return members === undefined ? group : restart(group, members, change.revision);
   });
   // A drain in progress is abandoned, because the survivors may be needed.
-  const undrained = markNodes({ ...layout, groups }, undefined, ({ leaving }) => leaving === 'drained');
+  const undrained = markNodes({ ...split, groups }, undefined, ({ leaving }) => leaving === 'drained');
   const marked = markNodes(undrained, 'lost', ({ id }) => change.lost.includes(id));
   const missing = Math.max(0, replicationOf(layout) - targetNodes(marked, isDown).size);
   const lostZones = layout.nodes.filter(({ id }) => change.lost.includes(id)).map(({ zone }) => zone);
@@ -44,7 +52,9 @@ export function recover(
     if (spare !== undefined) grown = addNode(grown, spare);
   }
   const replication = Math.max(1, Math.min(replicationOf(layout), targetNodes(grown, isDown).size));
-  const planned = replan(without(grown, 'failure'), { rebalance: false, replication }, isDown, plan);
+  // A survivor may lack a cut, and no replica may move before its group has made all of them.
+  const cuts = split.formerCounts && { partitions: groups.length - 1 };
+  const planned = replan(without(grown, 'failure'), { rebalance: false, replication, ...cuts }, isDown, plan);
   return { layout: nextEpoch(layout, planned, JUMP) };
 }
 

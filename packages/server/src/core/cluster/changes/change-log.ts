@@ -7,8 +7,9 @@
  */
 import type { Counter, Gauge, GroupLayout, Layout, Logger, Metrics, Move, NodeId, NodeLayout } from '@kvorum/common';
 import { formatAddress, hostsOf, nodeName } from '@kvorum/common';
-import { intendedMembers, nodeNames, Topology } from '@kvorum/common/internal';
+import { intendedMembers, nodeNames, plannedCountsOf, splitsOf, Topology } from '@kvorum/common/internal';
 import { removalOf } from '../../layout/roster.ts';
+import { hasCommittedSplit } from '../../layout/split.ts';
 
 const whyLeaving: Readonly<Record<NonNullable<NodeLayout['leaving']>, string>> = {
   drained: 'is being drained; its replicas move to other nodes',
@@ -20,6 +21,9 @@ export class ChangeLog {
   readonly #logger: Logger;
   readonly #moves: ReadonlyMap<Move['state'], Gauge>;
   readonly #spares: Gauge;
+  readonly #partitions: Gauge;
+  readonly #preparing: Gauge;
+  readonly #cutting: Gauge;
   readonly #completed: Counter;
   readonly #healed: Counter;
   #majorityHosts: readonly string[] = [];
@@ -29,13 +33,20 @@ export class ChangeLog {
     const states = ['planned', 'copying', 'cancelled'] as const;
     this.#moves = new Map(states.map((state) => [state, metrics.gauge('moves', { state })]));
     this.#spares = metrics.gauge('spares');
+    this.#partitions = metrics.gauge('partitions');
+    this.#preparing = metrics.gauge('splitting', { stage: 'preparing' });
+    this.#cutting = metrics.gauge('splitting', { stage: 'cutting' });
     this.#completed = metrics.counter('moves_completed_total');
     this.#healed = metrics.counter('nodes_declared_dead_total');
   }
 
-  collect({ groups }: Layout, spares: number): void {
+  collect(layout: Layout, spares: number): void {
+    const { groups } = layout;
     for (const [state, gauge] of this.#moves) gauge.set(groups.filter(({ move }) => move?.state === state).length);
     this.#spares.set(spares);
+    this.#partitions.set(groups.length - 1);
+    this.#preparing.set(Number(plannedCountsOf(layout) !== undefined));
+    this.#cutting.set(Number(hasCommittedSplit(layout)));
   }
 
   /** Warns when another host holds the majority of a group, or will after the change in progress. */
@@ -63,6 +74,7 @@ export class ChangeLog {
     for (const { id, instance } of before.nodes)
       if (!layout.nodes.some((node) => node.id === id))
         this.#onRemoved(id, id === self ? nextStep(layout, instance) : '', epoch);
+    this.#logSplit(before, layout);
     if (layout.failure !== undefined && layout.failure !== before.failure) {
       this.#logger.warn(`the change was stopped: ${layout.failure}`, { event: 'change.stopped', epoch });
     } else if (before.goal !== undefined && layout.goal === undefined && layout.failure === undefined) {
@@ -71,6 +83,24 @@ export class ChangeLog {
         epoch,
       });
     }
+  }
+
+  #logSplit(before: Layout, layout: Layout): void {
+    const { epoch } = layout;
+    const count = layout.groups.length - 1;
+    const hasCommitted = splitsOf(layout) > splitsOf(before);
+    if (hasCommitted) {
+      const message = `the split from ${before.groups.length - 1} into ${count} partitions has committed`;
+      this.#logger.info(message, { event: 'split.committed', epoch });
+    }
+    if ((hasCommitted || hasCommittedSplit(before)) && !hasCommittedSplit(layout))
+      this.#logger.info(`all ${count} partitions serve`, { event: 'split.complete', epoch });
+    const planned = plannedCountsOf(layout)?.at(-1);
+    if (planned !== undefined && planned !== before.goal?.partitions)
+      this.#logger.info(`the nodes prepare a split from ${count} into ${planned} partitions`, {
+        event: 'split.started',
+        epoch,
+      });
   }
 
   #onNode(before: NodeLayout | undefined, { id, address, leaving }: NodeLayout, epoch: number): void {

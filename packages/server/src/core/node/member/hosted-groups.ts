@@ -37,7 +37,7 @@ export class HostedGroups implements Member {
    * Reads the logs and states of the groups. Throws CorruptRecord, UnknownFormat or UnknownProtocol if one is unusable.
    */
   constructor(ports: HostPorts, loop: NodeLoop, options: HostOptions) {
-    const settings = fitToVolume(options.settings, ports.logStorage.space, options.layout.groups.length);
+    const settings = fitToVolume(options.settings, ports.logStorage.space, () => this.layout.groups.length);
     this.self = options.self;
     this.#ports = ports;
     this.#options = { ...options, settings };

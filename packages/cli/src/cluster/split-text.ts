@@ -1,0 +1,55 @@
+/**
+ * The plan and the progress of a split, as text for people. Pure functions.
+ */
+import type { NodePlan, SplitPlan, SplitProgress } from '@kvorum/client';
+import { nodeName } from '@kvorum/common';
+import { pluralize, showSize } from '@kvorum/common/internal';
+import { alignColumns } from '../text/table.ts';
+import { escapeControls } from '../text/terminal-text.ts';
+
+export function splitPlanLines(split: SplitPlan, nodes: readonly NodePlan[]): string[] {
+  const rows = nodes.map(({ id, address, down }) => {
+    const { neededBytes, spareBytes } = split.disks.find(({ node }) => node === id) ?? {};
+    return [down ? `${nodeName(id)} (down)` : nodeName(id), address, sizeOf(neededBytes), sizeOf(spareBytes)];
+  });
+  return [
+    `Plan: split ${pluralize(split.from, 'partition')} into ${split.to}`,
+    '',
+    ...alignColumns([['NODE', 'ADDRESS', 'DISK NEEDED', 'DISK TO SPARE'], ...rows]),
+    '',
+    `Each node copies its data while the cluster serves, which takes ${roughly(split.durationMs)}. Until then, "kvorum cluster cancel"`,
+    'stops the split. Writes then pause briefly, and the new partitions are spread over the nodes.',
+    '',
+    'Warning: partitions never merge. More transactions will span partitions, which makes them slower.',
+    '',
+    ...refusedLines(split),
+    '',
+  ];
+}
+
+function refusedLines({ refusedConnections, refusedClients }: SplitPlan): string[] {
+  if (refusedConnections === 0) return ['Clients of release 0.7 are refused after a split. None is connected now.'];
+  const rows = refusedClients.map(({ node, token, address, name, connections }) =>
+    [node, token || '-', address, name || '-', String(connections)].map(escapeControls),
+  );
+  return [
+    `Warning: clients of release 0.7 are refused after a split, and have ${pluralize(refusedConnections, 'connection')} now. Upgrade them first.`,
+    '',
+    ...alignColumns([['NODE', 'TOKEN', 'ADDRESS', 'NAME', 'CONNS'], ...rows]),
+  ];
+}
+
+export function splitProgressText(split: SplitProgress): string {
+  if (split.stage === 'cutting') return `splitting into ${split.to} partitions, ${split.serving} of them serve`;
+  const copied = `${showSize(split.copiedBytes)} of ${showSize(split.totalBytes)} copied`;
+  return `preparing a split into ${split.to} partitions, ${copied}`;
+}
+
+function sizeOf(bytes: number | undefined): string {
+  return bytes === undefined ? '-' : showSize(bytes);
+}
+
+function roughly(durationMs: number): string {
+  const seconds = Math.max(1, Math.ceil(durationMs / 1000));
+  return seconds < 120 ? `about ${seconds} s` : `about ${Math.round(seconds / 60)} min`;
+}

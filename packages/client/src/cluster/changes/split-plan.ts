@@ -1,0 +1,71 @@
+/**
+ * Describes what a split costs, and refuses one that the nodes' statuses rule out. The member that gets the change
+ * checks the rest. Stateless.
+ */
+import type { Layout } from '@kvorum/common';
+import { KvorumError, nodeName } from '@kvorum/common';
+import { plannedCountsOf, showSize, supports } from '@kvorum/common/internal';
+import { badRequest } from '../../calls/options/arguments.ts';
+import type { SplitPlan } from '../cluster.ts';
+import { surveyClients } from '../status/survey-clients.ts';
+import type { ClusterContext, Survey } from '../status/survey.ts';
+
+/** A node of the previous release could not decode the change. */
+export function requireSplits(layout: Layout): void {
+  if (supports(layout, 'splits')) return;
+  throw new KvorumError(
+    'unsupported-version',
+    'a split needs cluster version 8; upgrade every node, and run "kvorum cluster finalize" first',
+  );
+}
+
+/** Returns the plan of the split that `after` prepares, if any. Throws if that split is new and must not start. */
+export async function planSplit(
+  context: ClusterContext,
+  before: Survey,
+  after: Layout,
+): Promise<SplitPlan | undefined> {
+  const to = plannedCountsOf(after)?.at(-1);
+  if (to === undefined) return undefined;
+  const needs = [...before.statuses].flatMap(([node, { splitNeeds }]) => (splitNeeds ? { node, ...splitNeeds } : []));
+  const disks = needs.map(({ node, bytes, spareBytes }) => ({ node, neededBytes: bytes, spareBytes }));
+  if (plannedCountsOf(before.layout) === undefined) {
+    refuseRestore(before);
+    refuseShortDisks(disks);
+  }
+  const lists = await surveyClients(context, {});
+  const clients = lists.flatMap(({ node, groups }) =>
+    groups.flatMap(({ address, token, name, outdatedConnections: connections }) =>
+      connections === undefined ? [] : { node, address, token, name, connections },
+    ),
+  );
+  return {
+    from: after.groups.length - 1,
+    to,
+    disks,
+    durationMs: Math.max(0, ...needs.map(({ durationMs }) => durationMs)),
+    refusedConnections: lists.reduce((sum, { outdatedConnections = 0 }) => sum + outdatedConnections, 0),
+    refusedClients: clients,
+  };
+}
+
+export function hasUnfinishedRestore({ statuses }: Survey): boolean {
+  return [...statuses.values()].some(({ groups }) => groups.some(({ restore }) => restore !== undefined));
+}
+
+function refuseRestore(survey: Survey): void {
+  if (!hasUnfinishedRestore(survey)) return;
+  throw badRequest('a restore is unfinished; finish or abandon it as "kvorum cluster status" says, and then split');
+}
+
+function refuseShortDisks(disks: SplitPlan['disks']): void {
+  const shortages = disks.flatMap(({ node, neededBytes, spareBytes = Infinity }) =>
+    neededBytes > spareBytes
+      ? `${nodeName(node)} needs ${showSize(neededBytes)} and can spare ${showSize(spareBytes)}`
+      : [],
+  );
+  if (shortages.length === 0) return;
+  throw badRequest(
+    `a split needs disk space for a second copy of each node's data, but ${shortages.join(', ')}; free some space there or add nodes, and repeat the command`,
+  );
+}

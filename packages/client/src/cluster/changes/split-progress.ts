@@ -1,0 +1,49 @@
+/**
+ * Derives the progress of a split, and what it waits for, from a survey. Pure functions.
+ */
+import type { GroupId } from '@kvorum/common';
+import { nodeName } from '@kvorum/common';
+import { dataGroups, plannedCountsOf, splitsOf } from '@kvorum/common/internal';
+import type { SplitProgress } from '../cluster.ts';
+import type { Survey } from '../status/survey.ts';
+import { hasUnfinishedRestore } from './split-plan.ts';
+import { STALLED_MS } from './stall-blocker.ts';
+
+export function describeSplit(survey: Survey): SplitProgress | undefined {
+  const { layout, statuses } = survey;
+  const to = layout.goal?.partitions;
+  if (to === undefined) return undefined;
+  if (plannedCountsOf(layout) === undefined) return { stage: 'cutting', to, serving: to - unledGroups(survey).length };
+  const reports = [...statuses.values()].flatMap(({ shadows }) => shadows ?? []);
+  const copiedBytes = reports.reduce((sum, report) => sum + report.copiedBytes, 0);
+  const totalBytes = reports.reduce((sum, report) => sum + report.totalBytes, 0);
+  return { stage: 'preparing', to, copiedBytes, totalBytes };
+}
+
+/** Explains a split that waits although every group has a quorum. */
+export function splitBlocker(survey: Survey, { stage }: SplitProgress): string | undefined {
+  const { layout, statuses } = survey;
+  const stalled = [...statuses.values()].filter(
+    ({ epoch, changeIdleMs = 0 }) => epoch === layout.epoch && changeIdleMs >= STALLED_MS,
+  );
+  if (stage === 'cutting') {
+    const [group] = unledGroups(survey);
+    if (group === undefined || stalled.length === 0) return undefined;
+    return `group ${group} has not started since the split; see the server logs of its members`;
+  }
+  if (hasUnfinishedRestore(survey)) return 'a restore is unfinished; finish or abandon it, or cancel the change';
+  const stuck = stalled.find(({ shadows }) => shadows?.isReady === false);
+  if (stuck !== undefined)
+    return `${nodeName(stuck.node)} makes no progress with its copy; see the server log there, or cancel the change`;
+  return stalled.length === statuses.size
+    ? 'a large transaction is open; wait for its end, or cancel the change'
+    : undefined;
+}
+
+/** The partitions without a leader that has made all the cuts of the layout. */
+function unledGroups({ layout, statuses }: Survey): GroupId[] {
+  const replicas = [...statuses.values()].flatMap(({ groups }) => groups);
+  const leaders = replicas.filter(({ leading, splits = 0 }) => leading && splits === splitsOf(layout));
+  const led = new Set(leaders.map(({ group }) => group));
+  return dataGroups(layout).filter((group) => !led.has(group));
+}
