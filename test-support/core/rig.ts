@@ -3,6 +3,7 @@ import type {
   Command,
   CommandOutcome,
   Expiry,
+  GroupId,
   KeyLifetime,
   LockStateAnswer,
   TransactionCheck,
@@ -117,14 +118,16 @@ export function execute(commands: readonly Command[], principal = 0): Extract<Lo
 
 export class Replica<Storage extends AppliedStateStorage> {
   readonly storage: Storage;
+  readonly group: GroupId;
   readonly metrics = new MetricsRegistry();
   state: GroupState;
   /** Of the following entries. Without one, no history is kept. */
   header: EntryHeader | undefined;
   #events: string[] = [];
 
-  constructor(storage: Storage) {
+  constructor(storage: Storage, group: GroupId = GROUP) {
     this.storage = storage;
+    this.group = group;
     this.state = this.#open();
   }
 
@@ -143,9 +146,9 @@ export class Replica<Storage extends AppliedStateStorage> {
       released: (name, revision, token) => name.length > 0 && note(revision, `released ${text(name)} ${token}`),
       reset: (revision, reason) => note(revision, `reset ${reason}`),
     };
-    const { storage, metrics } = this;
-    const machine = new KeyValueMachine(GROUP, storage, { cache: new RecordCache(4096), metrics, changes });
-    return new GroupState(GROUP, storage, machine, { settings: defaultSettings, metrics, changes });
+    const { group, storage, metrics } = this;
+    const machine = new KeyValueMachine(group, storage, { cache: new RecordCache(4096), metrics, changes });
+    return new GroupState(group, storage, machine, { settings: defaultSettings, metrics, changes });
   }
 
   /** Loses what is not flushed. */
@@ -207,14 +210,14 @@ export class Replica<Storage extends AppliedStateStorage> {
 export class Rig extends Replica<MemoryStateStorage> {
   #found: Uint8Array | undefined;
 
-  constructor() {
-    super(new MemoryStateStorage());
+  constructor(group: GroupId = GROUP) {
+    super(new MemoryStateStorage(), group);
   }
 
   flush(): this {
     const flush = this.state.startFlush();
     while (this.step(flush));
-    this.storage.write(GROUP, flush?.records ?? []);
+    this.storage.write(this.group, flush?.records ?? []);
     flush?.flushed();
     return this;
   }
@@ -222,9 +225,10 @@ export class Rig extends Replica<MemoryStateStorage> {
   /** Runs the next step that precedes the flush. False if there is none. */
   step(flush: Flush | undefined, bytesMax = 1 << 20): boolean {
     const step = flush?.steps?.next(this.#found).value;
-    if (step?.type === 'write') this.storage.write(GROUP, step.records);
+    if (step?.type === 'write') this.storage.write(this.group, step.records);
     else if (step?.type === 'read') step.read();
-    else if (step !== undefined) this.#found = lookUpSealed((key) => this.storage.get(GROUP, key), step.keys, bytesMax);
+    else if (step !== undefined)
+      this.#found = lookUpSealed((key) => this.storage.get(this.group, key), step.keys, bytesMax);
     return step !== undefined;
   }
 

@@ -4,6 +4,7 @@
  * authorised like keys.
  */
 import { encodeUtf8 } from '../encoding/codec.ts';
+import { ancestorOf } from '../layout/splits.ts';
 import { LOCK_LABEL_BYTES_MAX, LOCK_PERMITS_MAX, LOCK_VALUE_BYTES_MAX } from '../settings/limits.ts';
 import type {
   AnswerDefinition,
@@ -12,11 +13,12 @@ import type {
   KeyLimits,
   Problem,
   ResultDefinitions,
+  Target,
 } from './definitions.ts';
 import { badRequest, integerProblem, tooLarge } from './definitions.ts';
 import { anyBytes, readKind } from '../encoding/fields.ts';
 import type { LeaseId } from './lease-id.ts';
-import { leaseIdProblem } from './lease-id.ts';
+import { homeOfLease, leaseIdProblem } from './lease-id.ts';
 import { homeProblem, leaseTtlProblem } from './leases.ts';
 import type { Version } from '../keys/records.ts';
 
@@ -24,7 +26,7 @@ import type { Version } from '../keys/records.ts';
 export interface LockCommand {
   readonly type: 'lock';
   readonly key: Uint8Array;
-  /** The claim's lease. Its home is the group of the lock's name. */
+  /** The claim's lease. Its home is the group that had the lock's name when the claim was created. */
   readonly lease: LeaseId;
   readonly ttlMs: number;
   readonly permits: number;
@@ -103,7 +105,7 @@ export const lockCommand: CommandDefinition<LockCommand> = {
     lockLabelProblem(label) ??
     integerProblem('the number of permits', permits, 1, LOCK_PERMITS_MAX) ??
     (value.length > LOCK_VALUE_BYTES_MAX ? tooLarge("lock's value", value.length, LOCK_VALUE_BYTES_MAX) : undefined),
-  targetProblem: ({ lease }, target) => homeProblem(lease, target),
+  targetProblem: ({ lease }, target) => (descendsFromHome(lease, target) ? undefined : homeProblem(lease, target)),
   grows: () => true,
 };
 
@@ -151,6 +153,13 @@ export function lockLabelProblem(label: string): Problem | undefined {
     return badRequest("the lock's label has a control character or an unpaired surrogate; use one line of text");
   const { length } = encodeUtf8(label);
   return length > LOCK_LABEL_BYTES_MAX ? tooLarge("lock's label", length, LOCK_LABEL_BYTES_MAX) : undefined;
+}
+
+/** Whether splits may have moved a claim of this lease from its home to the group. */
+function descendsFromHome(lease: LeaseId, { group, layout }: Target): boolean {
+  return (layout.formerCounts ?? []).some(
+    (_, splits, counts) => ancestorOf(counts, group, splits) === homeOfLease(lease),
+  );
 }
 
 function nameProblem({ length }: Uint8Array, { keyBytesMax }: KeyLimits): Problem | undefined {

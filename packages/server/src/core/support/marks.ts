@@ -37,6 +37,7 @@ export const mark = declareMarks('server', [
   'snapshot-cancelled',
   'snapshot-followed-flush',
   'snapshot-given-up',
+  'split-lease-copied',
   'installed-record-at-start',
   'stood-still',
   'transaction-aborted',

@@ -64,7 +64,7 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
   'lease-list': {
     run: ({ leases, overdue, group }, command, _, context) => list(leases, overdue.view(), command, group, context),
   },
-  lock: { ...onLock, run: ({ leases }, ...rest) => claimLock(leases, ...rest) },
+  lock: { ...onLock, run: ({ leases, group }, command, ...rest) => claimLock(leases, command, group, ...rest) },
   fence: { ...onGroup, run: (tables, command, _, context) => fence(tables, command, context) },
   idempotent: {
     probe: (tables, { idempotency, command }, probe, principal) => {

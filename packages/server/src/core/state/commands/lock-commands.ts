@@ -1,26 +1,36 @@
 /** The command and the queries on locks, which locks.ts and lock-list.ts in @kvorum/common describe. Stateless. */
-import type { CommandResult, LockCommand, LockStateAnswer, LockStateQuery, Version } from '@kvorum/common';
-import { bytesToMapKey, copyBytes, mapKeyToBytes, PAGE_BYTES_MAX } from '@kvorum/common';
+import type { GroupId, LockCommand, LockStateAnswer, LockStateQuery, Version } from '@kvorum/common';
+import { bytesToMapKey, copyBytes, homeOfLease, mapKeyToBytes, PAGE_BYTES_MAX } from '@kvorum/common';
 import type { ListedHolder, ListedLock, LockListAnswer, LockListQuery } from '@kvorum/common/internal';
 import { listedLockBytes } from '@kvorum/common/internal';
 import type { Overdue } from '../overdue.ts';
-import type { ApplyContext, LogTime } from '../state-machine.ts';
+import type { ApplyContext, Execution, LogTime } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
 import { granted } from './lease-commands.ts';
 import type { Claim } from '../leases/lease-record.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import { stateIn } from '../leases/lock-table.ts';
 
+/** It is no result, so that an idempotency key stays free for the claim that follows. */
+const FOREIGN_LEASE: Execution = {
+  type: 'not-executed',
+  code: 'lease-expired',
+  message: 'a split has moved the lock, and the lease has no claim on it; claim the lock with a new lease',
+};
+
 /**
  * A command that is repeated with the same lease, for instance in a new session, finds its claim and keeps its place.
+ * Only the lease's home creates a claim. Elsewhere it would belong to a part that the home may not list.
  */
 export function claimLock(
   leases: LeaseTable,
   command: LockCommand,
+  group: GroupId,
   revision: Version,
   context: ApplyContext,
-): CommandResult {
+): Execution {
   const { key, ttlMs, permits, waits, label } = command;
+  if (homeOfLease(command.lease) !== group && leases.get(command.lease)?.claim === undefined) return FOREIGN_LEASE;
   const name = bytesToMapKey(key);
   const queue = leases.locks.queueOf(name);
   if ((queue[0]?.permits ?? permits) !== permits) return failed('permits-mismatch');

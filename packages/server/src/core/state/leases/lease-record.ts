@@ -47,7 +47,10 @@ export interface Lease {
   readonly deadlineMs: number;
   /** The parts in other groups, which only the home part lists. */
   readonly links: readonly LeasePart[];
-  /** The prefix of the namespace that granted the lease, as a map key. Only the home part has it. */
+  /**
+   * The prefix of the namespace that granted the lease, or the name of its lock if a split has moved the claim to
+   * another group. It is a map key. Only the home part has it.
+   */
   readonly namespace?: string | undefined;
   readonly claim: Claim | undefined;
   /** The log time at which the claim got its lock. It is stored only with a label, so no command may depend on it. */

@@ -10,7 +10,9 @@ import type { Counter, LogFields, Metrics, Version } from '@kvorum/common';
 import { bytesToMapKey, LEASE_KEYS_MAX, LEASED_BYTES_PER_GROUP_MAX, mapKeyToBytes, NO_KEY } from '@kvorum/common';
 import { hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
+import type { StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
+import type { Heir } from '../division.ts';
 import { DeadlineQueue } from '../expiry/deadline-queue.ts';
 import type { IntentTable } from '../intents/intent-table.ts';
 import { leaseLock } from '../intents/lock-set.ts';
@@ -19,10 +21,11 @@ import type { Lifetime } from '../key-value/key-record.ts';
 import type { Keyspace } from '../keyspace.ts';
 import type { ReadProbe } from '../read-probe.ts';
 import type { GroupStorage } from '../side-records.ts';
-import { numberToName, SideRecords, storedRecords } from '../side-records.ts';
+import { encodeRecord, numberToName, SideRecords, storedRecords } from '../side-records.ts';
 import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, EXPIRED_KEYS_MAX, KEY_WORK_BYTES } from '../state-machine.ts';
 import { chargeLease, tombstoneBytes } from '../tombstone-limit.ts';
+import { divideLease } from './divide-lease.ts';
 import type { Claim, Lease } from './lease-record.ts';
 import { leaseRecords } from './lease-record.ts';
 import { leasedKeyBytes } from '../key-value/leased-keys.ts';
@@ -287,6 +290,13 @@ export class LeaseTable implements Table {
 
   startFlush(): Flush {
     return this.#records.startFlush();
+  }
+
+  *recordsAtCut(heir: Heir): Iterable<StateRecord> {
+    for (const lease of this.inOrder()) {
+      const part = divideLease(lease, this.#keys.leased.namesOf(lease.id), heir);
+      if (part !== undefined) yield encodeRecord(leaseRecords, numberToName(part.id), part);
+    }
   }
 
   audit(invariants: Invariants): void {

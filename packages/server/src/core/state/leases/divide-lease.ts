@@ -1,0 +1,52 @@
+/**
+ * What each heir of a split group gets of a lease part. Stateless.
+ *
+ * 1. A lease's home never moves, and the parent keeps every part.
+ * 2. A child gets a copy of a home part if it gets one of its keys or its claim. The home then lists that child.
+ * 3. Every child gets a copy of any other part, because the home cannot tell where its keys go. At its own cut, the
+ *    home lists all children of the groups that it listed. The two cuts may happen in either order.
+ * 4. A claim follows the name of its lock, so a queue moves whole and keeps its fencing tokens.
+ * 5. A copy keeps the deadline and `grantedAt`, so it ends no sooner, and matches its entry in the home's list.
+ */
+import type { GroupId, LeasePart } from '@kvorum/common';
+import { homeOfLease, mapKeyToBytes } from '@kvorum/common';
+import { heirsOf } from '@kvorum/common/internal';
+import { mark } from '../../support/marks.ts';
+import type { Division, Heir } from '../division.ts';
+import type { Lease } from './lease-record.ts';
+
+/** Returns the heir's part, if it gets one. `keys` are the names of the part's keys. */
+export function divideLease(lease: Lease, keys: Iterable<string>, { group, division }: Heir): Lease | undefined {
+  const { claim } = lease;
+  const claimHeir = claim && division.heirOf(mapKeyToBytes(claim.name));
+  const part = claim === undefined || claimHeir === group ? lease : withoutClaim(lease);
+  if (homeOfLease(lease.id) !== division.parent) return part;
+
+  if (group !== division.parent) {
+    if (claimHeir !== group && !hasKeyIn(group, keys, division)) return undefined;
+    mark('split-lease-copied');
+    return { ...part, links: [], namespace: undefined };
+  }
+  const needed = new Set([claimHeir, ...Array.from(keys, (name) => division.heirOf(mapKeyToBytes(name)))]);
+  const children = division.heirs.filter((heir) => heir !== group && needed.has(heir));
+  const links = [
+    ...lease.links.flatMap((link) => copiesOf(link, division)),
+    ...children.map((child) => ({ group: child, grantedAt: lease.grantedAt })),
+  ];
+  // The listings of a namespace find the lease of a lock by the lock's name.
+  return { ...part, links, namespace: part === lease ? lease.namespace : claim?.name };
+}
+
+function withoutClaim(lease: Lease): Lease {
+  return { ...lease, claim: undefined, heldSinceMs: undefined };
+}
+
+function hasKeyIn(group: GroupId, keys: Iterable<string>, division: Division): boolean {
+  for (const name of keys) if (division.heirOf(mapKeyToBytes(name)) === group) return true;
+  return false;
+}
+
+/** The parts that a listed part becomes at the cut of its own group. */
+function copiesOf({ group, grantedAt }: LeasePart, { counts }: Division): LeasePart[] {
+  return heirsOf(counts, { group, splits: counts.length - 2 }).map((heir) => ({ group: heir, grantedAt }));
+}
