@@ -53,8 +53,8 @@ export interface ContextOptions {
   readonly timings?: Partial<ClientTimings> | undefined;
 }
 
-/** Resolves once keys of `group` can be attached to the lease. Rejects with `lease-expired` if the lease has ended. */
-export type PrepareLease = (lease: number, group: GroupId, options: CallOptions) => Promise<void>;
+/** Resolves once the group's keys can be attached to the lease. Rejects with `lease-expired` if the lease has ended. */
+export type PrepareLease = (lease: number, address: GroupAddress, options: CallOptions) => Promise<void>;
 
 /** The longest timer delay that Node.js supports. A longer timer fires at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
@@ -180,6 +180,7 @@ export class ClientContext {
   /**
    * Runs an operation that is routed by its key, and allocates only one promise. An exception from `create` or
    * `convert` rejects that promise. `method` and `key` label an error that occurs before the operation exists.
+   * `address` is that of `ClientCore.submit`.
    */
   call<Result>(
     create: () => Operation,
@@ -187,6 +188,7 @@ export class ClientContext {
     convert: Convert<Result>,
     method = 'call',
     key?: unknown,
+    address?: GroupAddress,
   ): Promise<Result> {
     return new Promise((resolve, reject) => {
       const { core } = this;
@@ -201,9 +203,10 @@ export class ClientContext {
         const done = this.#settler(resolve, operation, options, convert);
         this.calls.begin();
         // The common case: only the core can end the call.
-        if (signal === undefined && core.layout !== undefined) core.submit(operation, timeoutMs, done, freshness);
+        if (signal === undefined && core.layout !== undefined)
+          core.submit(operation, timeoutMs, done, freshness, address);
         else
-          this.submit(operation, options, freshness).then(
+          this.submit(operation, options, freshness, address).then(
             ({ reply, group }) => done(reply, group),
             (error: KvorumError) => done(error, 0),
           );

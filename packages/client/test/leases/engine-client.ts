@@ -2,7 +2,7 @@
  * A lease engine and a client core on the manual clock of a cluster in memory. It records its operations, and can lose
  * replies.
  */
-import type { Credential, Dialer } from '@kvorum/common';
+import type { Credential, Dialer, Layout } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { countingRandom } from '@kvorum/testing';
 import type { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
@@ -11,6 +11,7 @@ import { b } from '@kvorum/test-support/core/values';
 import type { Callback, ClaimSpec, HeldClaim, KeptLease, Operation, OperationResult } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings, LeaseEngine } from '../../src/core/index.ts';
 import { listLeases } from '../../src/core/leases/lease-protocol.ts';
+import { addressOf } from '../../src/core/routing/addresses.ts';
 
 export const TTL_MS = 3000;
 export const TIMEOUT_MS = 5000;
@@ -97,7 +98,7 @@ export class EngineClient {
   }
 
   attach(id: number, group: number): void {
-    this.call<void>((done) => this.engine.attach(id, group)(TIMEOUT_MS, done));
+    this.call<void>((done) => this.engine.attach(id, addressOf(this.core.layout as Layout, group))(TIMEOUT_MS, done));
   }
 
   revoke(id: number): boolean {

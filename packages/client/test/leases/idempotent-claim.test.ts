@@ -33,7 +33,7 @@ it.each([
     return () => undefined;
   };
   const context = {
-    requests: { layout: () => perform(next), pause: () => perform(next), send: () => next, random },
+    requests: { layout: () => perform(next), pause: () => perform(next), send: () => next, groupOf: () => 1, random },
     draft: { record: () => undefined, abandon: () => undefined },
   } as unknown as ClaimContext;
   let ended: unknown;

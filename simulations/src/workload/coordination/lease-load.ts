@@ -6,6 +6,7 @@
  */
 import type { TransactionOperation } from '@kvorum/common';
 import { encodeUtf8, groupOfKey } from '@kvorum/common';
+import { splitsOf } from '@kvorum/common/internal';
 import type { KeptLease } from '@kvorum/client/core';
 import type { Application } from './application.ts';
 import { atomic } from './application.ts';
@@ -49,7 +50,7 @@ function putKeys(app: Application, lease: KeptLease, count: number, done: () => 
   const keys = (host.spansGroups ? [first, (first % KEYS) + 1] : [first]).map((place) => encodeUtf8(`lease/${place}`));
   const attach = ([key, ...rest]: readonly Uint8Array[]): void => {
     if (key === undefined) return app.submit(atomic([], keys.map(putOf)), next);
-    app.leases.attach(lease.id, groupOfKey(layout, key))(host.timeoutMs, (error) =>
+    app.leases.attach(lease.id, { group: groupOfKey(layout, key), splits: splitsOf(layout) })(host.timeoutMs, (error) =>
       error instanceof Error ? next() : attach(rest),
     );
   };

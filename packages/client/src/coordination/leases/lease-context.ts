@@ -5,7 +5,8 @@
  * Invariant: a promise settles only when the engine calls back, so a cancelled claim is withdrawn before its caller
  * hears of it.
  */
-import type { GroupId, LeaseId } from '@kvorum/common';
+import type { LeaseId } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import type { KeptLease } from '../../core/index.ts';
 import { LeaseEngine } from '../../core/index.ts';
 import { clientClosed, withOutcome } from '../../core/steps/errors.ts';
@@ -47,7 +48,7 @@ export class LeaseContext {
     this.#inUse = parent ? parent.#inUse : new Set();
     this.#renewers = parent ? parent.#renewers : new WeakMap();
     if (parent !== undefined) return;
-    client.prepareLease = (id, group, options) => this.#attach(id, group, options);
+    client.prepareLease = (id, address, options) => this.#attach(id, address, options);
     client.onClose(() => this.#close());
   }
 
@@ -135,9 +136,9 @@ export class LeaseContext {
     });
   }
 
-  async #attach(id: LeaseId, group: GroupId, options: RequestOptions): Promise<void> {
-    if (this.engine.isAttached(id, group)) return;
-    await this.request(options, this.engine.attach(id, group));
+  async #attach(id: LeaseId, address: GroupAddress, options: RequestOptions): Promise<void> {
+    if (this.engine.isAttached(id, address.group)) return;
+    await this.request(options, this.engine.attach(id, address));
   }
 
   /** Returns no promise if there is nothing to revoke, so that such a client closes at once. */

@@ -6,12 +6,14 @@
  * returned it; a returned lease is not renewed, and that of a repeated request may have ended.
  */
 import type { GroupId, Idempotency } from '@kvorum/common';
-import { drawLeaseId, groupOfKey, KvorumError, NO_KEY, withIdempotency } from '@kvorum/common';
+import { drawLeaseId, homeOfLease, KvorumError, NO_KEY, withIdempotency } from '@kvorum/common';
 import { dataGroups } from '@kvorum/common/internal';
 import type { KeptLease } from './kept-lease.ts';
 import type { ClaimContext, ClaimSpec, HeldClaim } from './lock-protocol.ts';
-import { claimCommand, LOCK_RETRIES, readLock } from './lock-protocol.ts';
+import { claimCommand, drawClaimLease, readLock, retriesOf } from './lock-protocol.ts';
 import type { ReplyOf } from '../procedures/requests.ts';
+import { underOneLayout } from '../procedures/under-one-layout.ts';
+import { addressOf } from '../routing/addresses.ts';
 import { retry } from '../steps/retry.ts';
 import type { Action, Steps } from '../steps/steps.ts';
 import { perform } from '../steps/steps.ts';
@@ -28,14 +30,15 @@ export function* grantIdempotently(
   ttlMs: number,
   idempotency: Idempotency,
 ): Steps<KeptLease> {
-  const groups = dataGroups(yield* requests.layout());
-  // The home derives from the idempotency key, so every retry reaches the stored grant.
-  const home = groups[idempotency.key.reduce((rest, byte) => (rest * 256 + byte) % groups.length, 0)] as GroupId;
-  const id = drawLeaseId(requests.random, home);
-  const grant = { type: 'lease-grant', key: NO_KEY, lease: id, ttlMs, remainingMs: ttlMs } as const;
-  const { lease } = yield* perform(
-    requests.send(withIdempotency(grant, idempotency), 'lease', { group: home, splits: 0 }),
-  );
+  const { lease } = yield* underOneLayout(requests, (layout) => {
+    const groups = dataGroups(layout);
+    // The home derives from the idempotency key, so every retry reaches the stored grant. After a split, the key gives
+    // an heir of its former group, and all heirs have that group's results.
+    const home = groups[idempotency.key.reduce((rest, byte) => (rest * 256 + byte) % groups.length, 0)] as GroupId;
+    const id = drawLeaseId(requests.random, home);
+    const grant = { type: 'lease-grant', key: NO_KEY, lease: id, ttlMs, remainingMs: ttlMs } as const;
+    return perform(requests.send(withIdempotency(grant, idempotency), 'lease', addressOf(layout, home)));
+  });
   return yield* keeper.hold(lease, ttlMs, requests.nowMs(), 'tracked');
 }
 
@@ -45,41 +48,57 @@ export function* grantIdempotently(
  */
 export function* claimIdempotently(context: ClaimContext, spec: ClaimSpec): Steps<HeldClaim | undefined> {
   const { requests, keeper, draft } = context;
-  const { name, ttlMs, waits, idempotency } = spec;
-  const layout = yield* requests.layout();
-  const group = groupOfKey(layout, name);
-  const id = drawLeaseId(requests.random, group);
-  const command = withIdempotency(claimCommand(spec, id), idempotency);
+  const { name, ttlMs, idempotency } = spec;
   const repeatMs = Math.min(REPEAT_MS_MAX, ttlMs / REPEATS_PER_TTL_MIN);
+  let id = yield* drawClaimLease(requests, name);
   let mayBeStored = false;
   const send: Action<ReplyOf<'claim' | 'acquired'>> = (timeoutMs, done) =>
-    requests.send(command, ['claim', 'acquired'])(timeoutMs, (outcome) => {
+    requests.send(withIdempotency(claimCommand(spec, id), idempotency), ['claim', 'acquired'])(timeoutMs, (outcome) => {
       if (outcome instanceof KvorumError && outcome.outcome === 'unknown') {
         mayBeStored = true;
         draft.abandon();
       }
       done(outcome);
     });
-  function* acquire(): Steps<HeldClaim | undefined> {
+  /** The command renews only the part that has the claim, which a split may have moved away from the home. */
+  function* renewHome(): Steps<void> {
+    if (requests.groupOf(name) !== homeOfLease(id)) yield* keeper.renew(id);
+  }
+  function* waitInQueue(): Steps<ReplyOf<'acquired'> | undefined> {
     for (;;) {
       const reply = yield* perform(send);
-      if (reply.type === 'acquired') {
-        mayBeStored = true;
-        if (reply.lease === id) draft.abandon();
-        else draft.withdraw(() => undefined);
-        return { token: reply.token, lease: yield* keeper.hold(reply.lease, ttlMs, requests.nowMs(), 'tracked') };
-      }
+      if (reply.type === 'acquired') return reply;
       if (reply.token === 0) return undefined;
       mayBeStored = false;
       draft.record(id);
+      yield* renewHome();
       const { claim, served } = yield* readLock(requests, name, reply.token);
       if (claim !== 'waiting') continue;
       const target = { type: 'lock', name, token: reply.token } as const;
-      yield* perform(requests.follow(target, { group, from: served.revision }, () => true, repeatMs));
+      const start = { group: requests.groupOf(name), from: served.revision };
+      yield* perform(requests.follow(target, start, () => true, repeatMs));
+    }
+  }
+  function* attempt(): Steps<ReplyOf<'acquired'> | undefined> {
+    try {
+      return yield* waitInQueue();
+    } catch (error) {
+      if (error instanceof KvorumError && error.code === 'lease-expired') {
+        draft.withdraw(() => undefined);
+        id = yield* drawClaimLease(requests, name);
+      }
+      throw error;
     }
   }
   try {
-    return yield* waits ? retry(requests, LOCK_RETRIES, acquire) : acquire();
+    const acquired = yield* retry(requests, retriesOf(spec), attempt);
+    if (acquired === undefined) return undefined;
+    mayBeStored = true;
+    if (acquired.lease === id) {
+      draft.abandon();
+      yield* renewHome();
+    } else draft.withdraw(() => undefined);
+    return { token: acquired.token, lease: yield* keeper.hold(acquired.lease, ttlMs, requests.nowMs(), 'tracked') };
   } catch (cause) {
     if (!(cause instanceof KvorumError)) throw cause;
     const { code, message, symptom } = cause;

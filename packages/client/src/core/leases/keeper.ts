@@ -74,7 +74,7 @@ export class Keeper {
 
   /**
    * Ends the lease as soon as its home reports the end. The revision `grantedAt` created it, and it still existed at
-   * `from`.
+   * `from`. Both are revisions of the home.
    */
   watch(lease: KeptLease, grantedAt: Version, from = grantedAt): KeptLease {
     if (!lease.isHeld) return lease;
@@ -95,7 +95,7 @@ export class Keeper {
   *renew(id: LeaseId): Steps<number> {
     const sentMs = this.#requests.nowMs();
     const groups = new Set<GroupId>();
-    if (!(yield* renewLease(this.#renewals.renewPart, id, groups))) throw this.lose({ id, groups });
+    if (!(yield* renewLease(this.#requests, this.#renewals.renewPart, id, groups))) throw this.lose({ id, groups });
     this.find(id)?.extend(sentMs);
     return sentMs;
   }
@@ -157,7 +157,7 @@ export class Keeper {
     const { lease } = entry;
     if (!lease.isHeld) return;
     const sentMs = this.#requests.nowMs();
-    const renewal = renewLease(this.#renewals.renewPart, lease.id, lease.groups);
+    const renewal = renewLease(this.#requests, this.#renewals.renewPart, lease.id, lease.groups);
     this.#requests.run(renewal, Math.max(RENEWAL_TIMEOUT_MS, lease.ttlMs / RENEWALS_PER_TTL), (outcome) => {
       if (!lease.isHeld) return;
       if (outcome instanceof KvorumError) {

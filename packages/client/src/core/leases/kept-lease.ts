@@ -15,8 +15,8 @@ export class KeptLease {
   readonly ttlMs: number;
   /** The groups, besides the home, whose parts the home part is known to list. */
   readonly groups = new Set<GroupId>();
-  /** The fencing token, if the lease is that of a held claim. */
-  token: Version | undefined;
+  /** The lock and the fencing token, if the lease is that of a held claim. */
+  claim: { readonly name: Uint8Array; readonly token: Version } | undefined;
   /** Why the latest renewal failed; undefined if it succeeded. */
   lastError: KvorumError | undefined;
   readonly #clock: Clock;

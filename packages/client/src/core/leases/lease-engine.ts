@@ -5,8 +5,9 @@
  * State: the running procedures, and whether the engine is closed. Invariants: a grant or claim that fails is
  * withdrawn; after `close` no procedure starts. Each returned action may be started once.
  */
-import type { GroupId, Idempotency, LeaseId, LockStateAnswer } from '@kvorum/common';
+import type { GroupId, Idempotency, Layout, LeaseId, LockStateAnswer } from '@kvorum/common';
 import { drawLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routing/client-ports.ts';
 import { ClaimWaits } from './claim-waits.ts';
@@ -19,6 +20,8 @@ import type { ClaimSpec, HeldClaim, Holder } from './lock-protocol.ts';
 import { claimLock, LOCK_RETRIES, observeLock, readHolders } from './lock-protocol.ts';
 import type { RequestCore } from '../procedures/requests.ts';
 import { Requests } from '../procedures/requests.ts';
+import { underOneLayout } from '../procedures/under-one-layout.ts';
+import { addressOf } from '../routing/addresses.ts';
 import { Revoker } from './revoker.ts';
 import { clientClosed } from '../steps/errors.ts';
 import { retry } from '../steps/retry.ts';
@@ -62,7 +65,12 @@ export class LeaseEngine {
   grant(ttlMs: number, renews: boolean, place: LeasePlace = {}): Action<KeptLease> {
     // The lease has expired if the reply took longer than the TTL.
     const policy = { ...LOCK_RETRIES, mayRetry: ({ code }: KvorumError) => code === 'lease-expired' };
-    return this.#create((draft) => retry(this.#requests, policy, () => this.#grant(draft, ttlMs, renews, place)));
+    const requests = this.#requests;
+    return this.#create((draft) =>
+      retry(requests, policy, () =>
+        underOneLayout(requests, (layout) => this.#grant(layout, draft, ttlMs, renews, place)),
+      ),
+    );
   }
 
   /** Grants a lease, or finds the one that was granted for this key. The engine does not renew it. */
@@ -85,9 +93,12 @@ export class LeaseEngine {
     return group === homeOfLease(id) || this.#keeper.find(id)?.groups.has(group) === true;
   }
 
-  /** Must succeed before a write in `group` names the lease. */
-  attach(id: LeaseId, group: GroupId): Action<void> {
-    return this.#action(this.#attach(id, group));
+  /**
+   * Must succeed before a write in the group names the lease. The write must have the address's splits, because a child
+   * may lack the lease. After a `GroupSplitError` from either step, the caller repeats both.
+   */
+  attach(id: LeaseId, address: GroupAddress): Action<void> {
+    return this.#action(this.#attach(id, address));
   }
 
   /**
@@ -141,14 +152,14 @@ export class LeaseEngine {
     this.#revoker.close(Math.max(CLOSE_WAIT_MS, waitMs), closed, done);
   }
 
-  *#grant(draft: Draft, ttlMs: number, renews: boolean, place: LeasePlace): Steps<KeptLease> {
+  *#grant(layout: Layout, draft: Draft, ttlMs: number, renews: boolean, place: LeasePlace): Steps<KeptLease> {
     const { random } = this.#requests;
-    const groups = dataGroups(yield* this.#requests.layout());
+    const groups = dataGroups(layout);
     const home = (place.home ?? groups[random.nextUint32() % groups.length]) as GroupId;
     const lease = drawLeaseId(random, home);
     const sentMs = this.#requests.nowMs();
     const command = { type: 'lease-grant', key: place.namespace ?? NO_KEY, lease, ttlMs, remainingMs: ttlMs } as const;
-    const { grantedAt } = yield* draft.create(lease, this.#requests.send(command, 'lease', { group: home, splits: 0 }));
+    const { grantedAt } = yield* draft.create(lease, this.#requests.send(command, 'lease', addressOf(layout, home)));
     const kept = yield* this.#keeper.hold(lease, ttlMs, sentMs, renews ? 'owned' : 'tracked');
     return this.#keeper.watch(kept, grantedAt);
   }
@@ -166,9 +177,10 @@ export class LeaseEngine {
     return ttlMs;
   }
 
-  *#attach(id: LeaseId, group: GroupId): Steps<void> {
+  *#attach(id: LeaseId, address: GroupAddress): Steps<void> {
+    const { group } = address;
     if (this.isAttached(id, group)) return;
-    if (yield* ensurePart(this.#requests, id, group)) this.#keeper.find(id)?.groups.add(group);
+    if (yield* ensurePart(this.#requests, id, address)) this.#keeper.find(id)?.groups.add(group);
     else throw this.#keeper.lose({ id, groups: new Set([group]) });
   }
 

@@ -29,6 +29,8 @@ export interface FeedListener {
 interface Followed {
   readonly listener: FeedListener;
   from: Version;
+  /** The splits of which the listener knows. A further one may have moved its claim out of this group. */
+  splits: number;
   own: Stream | undefined;
 }
 
@@ -60,7 +62,7 @@ export class LeaseFeed {
    */
   follow(token: Version, from: Version, listener: FeedListener): () => void {
     if (this.#followed.has(token)) return () => undefined;
-    const followed: Followed = { listener, from, own: undefined };
+    const followed: Followed = { listener, from, splits: this.#requests.splits, own: undefined };
     const isFollowed = (): boolean => this.#followed.get(token) === followed;
     this.#followed.set(token, followed);
     if (from < (this.#shared?.joinsFrom ?? 0))
@@ -124,7 +126,9 @@ export class LeaseFeed {
   }
 
   #subscribe(token: Version | undefined, start: Version): Stream {
-    let hasMissed = false;
+    const affected = (): Followed[] =>
+      token === undefined ? [...this.#followed.values()] : [this.#followed.get(token) ?? []].flat();
+    let hasMissed = affected().some(({ splits }) => splits < this.#requests.splits);
     const stream: Stream = { close: () => subscription.close(), state: 'live', through: start, joinsFrom: start };
     const subscription = this.#requests.subscribe(
       { type: 'lock', name: NO_KEY, token },
@@ -134,8 +138,10 @@ export class LeaseFeed {
           if (hasMissed) {
             hasMissed = false;
             stream.joinsFrom = from;
-            const affected = token === undefined ? [...this.#followed.values()] : [this.#followed.get(token)];
-            for (const each of affected) each?.listener.onMissed();
+            for (const each of affected()) {
+              each.splits = this.#requests.splits;
+              each.listener.onMissed();
+            }
           }
           for (const change of changes) {
             stream.joinsFrom = change.revision;

@@ -4,11 +4,12 @@
  * Invariant: a break names the lease of one claim, never the lock, so no retry of it can end a later claim.
  */
 import type { KeyRange, LeaseId } from '@kvorum/common';
-import { bytesToMapKey, groupOfKey, KvorumError } from '@kvorum/common';
+import { bytesToMapKey, KvorumError } from '@kvorum/common';
 import type { ListedLock } from '@kvorum/common/internal';
-import { dataGroups } from '@kvorum/common/internal';
 import { revokeLease } from './lease-protocol.ts';
 import type { Requests } from '../procedures/requests.ts';
+import { underOneLayout } from '../procedures/under-one-layout.ts';
+import { addressesOf, addressOfKey } from '../routing/addresses.ts';
 import type { Steps } from '../steps/steps.ts';
 import { perform, performAll } from '../steps/steps.ts';
 
@@ -24,8 +25,9 @@ export interface ListedLocks {
  */
 export function* listLocks(requests: Requests, { start, end }: KeyRange, locksMax: number): Steps<ListedLocks> {
   const query = { type: 'lock-list', key: start, end, locksMax } as const;
-  const groups = dataGroups(yield* requests.layout());
-  const pages = yield* performAll(groups.map((group) => requests.send(query, 'lock-list', { group, splits: 0 })));
+  const pages = yield* underOneLayout(requests, (layout) =>
+    performAll(addressesOf(layout).map((address) => requests.send(query, 'lock-list', address))),
+  );
   const [bound] = pages.flatMap(({ next }) => (next === undefined ? [] : bytesToMapKey(next))).sort();
   const complete = pages
     .flatMap(({ locks }) => locks.map((lock) => ({ lock, name: bytesToMapKey(lock.name) })))
@@ -38,8 +40,10 @@ export function* listLocks(requests: Requests, { start, end }: KeyRange, locksMa
 /** Returns undefined if the lock is free. */
 export function* describeLock(requests: Requests, name: Uint8Array): Steps<ListedLock | undefined> {
   const query = { type: 'lock-list', key: name, end: Uint8Array.of(...name, 0), locksMax: 1 } as const;
-  const group = groupOfKey(yield* requests.layout(), name);
-  return (yield* perform(requests.send(query, 'lock-list', { group, splits: 0 }))).locks[0];
+  const { locks } = yield* underOneLayout(requests, (layout) =>
+    perform(requests.send(query, 'lock-list', addressOfKey(layout, name))),
+  );
+  return locks[0];
 }
 
 /**
@@ -49,7 +53,9 @@ export function* describeLock(requests: Requests, name: Uint8Array): Steps<Liste
 export function* breakClaim(requests: Requests, lease: LeaseId): Steps<boolean> {
   for (const type of ['lease-revoke', 'lease-break'] as const) {
     try {
-      return yield* revokeLease(requests, lease, new Set(), type);
+      const { existed, hadParts } = yield* revokeLease(requests, lease, new Set(), type);
+      // A claim that a split has moved remains if a revocation was interrupted after the home.
+      return existed || hadParts;
     } catch (error) {
       if (!(error instanceof KvorumError && error.code === 'forbidden' && error.outcome === 'not-applied')) throw error;
     }

@@ -7,6 +7,7 @@
  *    lock's state only if changes were lost, its stream is stale or its lease has lapsed.
  * 3. A waiter keeps its place for as long as its claim exists, and otherwise joins the end of the queue.
  * 4. A client does not read a holder that it has released itself, even if the release is still being retried.
+ * 5. A claim is in the group of its lock's name. After a split, that need not be the home of its lease.
  */
 import type { Change, Idempotency, LeaseId, LockCommand, LockStateAnswer, Version } from '@kvorum/common';
 import { drawLeaseId, groupOfKey, homeOfLease, KvorumError } from '@kvorum/common';
@@ -68,8 +69,7 @@ export function readLock(requests: Requests, name: Uint8Array, token = 0): Steps
 export function readHolders(requests: Requests, revoker: Revoker, name: Uint8Array): Steps<ReplyOf<'lock-state'>> {
   return retry(requests, PAUSES, function* () {
     const state = yield* readLock(requests, name);
-    const group = groupOfKey(yield* requests.layout(), name);
-    return state.holders.some(({ token }) => revoker.isReleasing(group, token)) ? AGAIN : state;
+    return state.holders.some(({ token }) => revoker.isReleasing(name, token)) ? AGAIN : state;
   });
 }
 
@@ -78,16 +78,25 @@ export function claimCommand(spec: ClaimSpec, lease: LeaseId): LockCommand {
   return { type: 'lock', key, lease, ttlMs, permits, value, waits, label };
 }
 
+/** A claim that does not wait starts over only if it needs a new lease. */
+export function retriesOf({ waits }: ClaimSpec): typeof LOCK_RETRIES {
+  return waits ? LOCK_RETRIES : { ...PAUSES, mayRetry: ({ code }) => code === 'lease-expired' };
+}
+
+/** Draws the id of a new claim's lease. If a split moves the lock first, its new group refuses with `lease-expired`. */
+export function* drawClaimLease(requests: Requests, name: Uint8Array): Steps<LeaseId> {
+  return drawLeaseId(requests.random, groupOfKey(yield* requests.layout(), name));
+}
+
 export function* claimLock(context: ClaimContext, spec: ClaimSpec): Steps<HeldClaim | undefined> {
   const { requests, draft } = context;
-  const home = groupOfKey(yield* requests.layout(), spec.name);
-  const mayRetry = (error: KvorumError) => (spec.waits ? LOCK_RETRIES.mayRetry(error) : error.code === 'lease-expired');
-  return yield* retry(requests, { ...PAUSES, mayRetry }, function* () {
+  const policy = retriesOf(spec);
+  return yield* retry(requests, policy, function* () {
     try {
-      return yield* claimOnce(context, spec, drawLeaseId(requests.random, home));
+      return yield* claimOnce(context, spec, yield* drawClaimLease(requests, spec.name));
     } catch (error) {
       // The old claim is revoked before the new one is sent, so the new one does not wait behind it.
-      if (error instanceof KvorumError && mayRetry(error)) draft.withdraw(() => undefined);
+      if (error instanceof KvorumError && policy.mayRetry(error)) draft.withdraw(() => undefined);
       throw error;
     }
   });
@@ -100,7 +109,6 @@ export function* observeLock(
   name: Uint8Array,
   onHolder: (holder: Holder | undefined) => void,
 ): Steps<never> {
-  const group = groupOfKey(yield* requests.layout(), name);
   let reported: Version | undefined;
   const report = ([first]: readonly Holder[]): void => {
     if (reported === (first?.token ?? 0)) return;
@@ -117,7 +125,7 @@ export function* observeLock(
         report(holders);
         return false;
       };
-      const start = { group, from: state.served.revision };
+      const start = { group: requests.groupOf(name), from: state.served.revision };
       yield* perform(requests.follow({ type: 'lock', name, token: undefined }, start, consume));
     }
   });
@@ -140,10 +148,12 @@ function* claimOnce(context: ClaimContext, spec: ClaimSpec, id: LeaseId): Steps<
       // Renewals are late, as after an outage, and the holder would lose the lock as soon as it has it.
       if (lease.heldUntilMs - requests.nowMs() < ttlMs * HELD_SHARE_MIN) yield* keeper.renew(id);
       if (!lease.isHeld) continue;
-      lease.token = token;
-      return { token, lease: keeper.watch(lease, token, from) };
+      lease.claim = { name, token };
+      const isAtHome = requests.groupOf(name) === homeOfLease(id);
+      // The revisions of a child mean nothing to the home.
+      return { token, lease: keeper.watch(lease, token, isAtHome ? from : token) };
     }
-    const next = claimWaits.next({ name, group: homeOfLease(id), token, from });
+    const next = claimWaits.next({ name, group: requests.groupOf(name), token, from });
     const change: Change | undefined = yield* perform(whileHeld(lease, next));
     if (change !== undefined) {
       claim = change.type === 'granted' ? 'held' : 'gone';

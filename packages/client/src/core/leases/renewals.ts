@@ -1,12 +1,13 @@
 /**
- * Joins the renewals of one turn into one command per group and 1,000 leases, or fewer if their parts may not fit
+ * Joins the renewals of one turn into one command per group address and 1,000 leases, or fewer if their parts may not fit
  * into one reply.
  *
  * State: the renewals that wait for the end of the turn. Invariants: each renewal completes once, by its own timeout; a
  * group that does not answer delays only its own renewals.
  */
-import type { CancelTimer, GroupId, LeaseId, RenewedLease } from '@kvorum/common';
-import { KvorumError, LEASES_PER_COMMAND_MAX, NO_KEY } from '@kvorum/common';
+import type { CancelTimer, LeaseId, RenewedLease } from '@kvorum/common';
+import { KvorumError, LEASES_PER_COMMAND_MAX, NO_KEY, PARTITIONS_MAX } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import { LEASE_PARTS_PER_REPLY_MAX } from '@kvorum/common/internal';
 import type { RenewPart } from './lease-protocol.ts';
 import type { Requests } from '../procedures/requests.ts';
@@ -25,18 +26,20 @@ interface Renewal {
 
 export class Renewals {
   readonly #requests: Requests;
-  #waiting = new Map<GroupId, Renewal[]>();
+  /** By a number that is unique to the address. */
+  #waiting = new Map<number, { readonly address: GroupAddress; readonly renewals: Renewal[] }>();
 
   constructor(requests: Requests) {
     this.#requests = requests;
   }
 
-  readonly renewPart: RenewPart = (lease, group) => (timeoutMs, done) => {
+  readonly renewPart: RenewPart = (lease, address) => (timeoutMs, done) => {
     if (this.#waiting.size === 0) this.#requests.clock.defer(() => this.#flush());
     const renewal: Renewal = { lease, timeoutMs, done, cancelTimer: undefined };
-    const renewals = this.#waiting.get(group) ?? [];
-    this.#waiting.set(group, renewals);
-    renewals.push(renewal);
+    const key = address.splits * PARTITIONS_MAX + address.group;
+    const batch = this.#waiting.get(key) ?? { address, renewals: [] };
+    this.#waiting.set(key, batch);
+    batch.renewals.push(renewal);
     return (reason) => complete(renewal, reason);
   };
 
@@ -44,17 +47,18 @@ export class Renewals {
     const waiting = this.#waiting;
     this.#waiting = new Map();
     const count = Math.min(LEASES_PER_COMMAND_MAX, Math.floor(LEASE_PARTS_PER_REPLY_MAX / this.#requests.partitions));
-    for (const [group, renewals] of waiting) while (renewals.length > 0) this.#send(group, renewals.splice(0, count));
+    for (const { address, renewals } of waiting.values())
+      while (renewals.length > 0) this.#send(address, renewals.splice(0, count));
   }
 
-  #send(group: GroupId, batch: readonly Renewal[]): void {
+  #send(address: GroupAddress, batch: readonly Renewal[]): void {
     const timeoutMs = Math.max(...batch.map((renewal) => renewal.timeoutMs));
     for (const renewal of batch) {
       if (renewal.done === undefined || renewal.timeoutMs + SHARED_TIMEOUT_MS >= timeoutMs) continue;
       renewal.cancelTimer = this.#requests.failAfter(renewal.timeoutMs, (error) => complete(renewal, error));
     }
     const command = { type: 'lease-renew', key: NO_KEY, leases: batch.map(({ lease }) => lease) } as const;
-    const send = this.#requests.send(command, 'renewed', { group, splits: 0 });
+    const send = this.#requests.send(command, 'renewed', address);
     send(timeoutMs, (reply) => {
       for (const [index, renewal] of batch.entries())
         complete(renewal, reply instanceof KvorumError ? reply : reply.leases[index]);

@@ -5,7 +5,9 @@
  * reason to stop trying, because an outage does not count against a lease.
  */
 import type { GroupId, LeaseId, Version } from '@kvorum/common';
-import { homeOfLease, KvorumError } from '@kvorum/common';
+import { bytesToMapKey, KvorumError } from '@kvorum/common';
+import type { KeptLease } from './kept-lease.ts';
+import type { Revocation } from './lease-protocol.ts';
 import { revokeLease } from './lease-protocol.ts';
 import type { Requests } from '../procedures/requests.ts';
 import type { RetryPolicy } from '../steps/retry.ts';
@@ -32,8 +34,7 @@ const DISCARD_WAIT_MS = 250;
 
 export interface Revocable {
   readonly id: LeaseId;
-  /** The fencing token, if the lease is that of a held claim. */
-  readonly token?: Version | undefined;
+  readonly claim?: KeptLease['claim'];
   /** The groups, besides the home, that are known to have a part. */
   readonly groups: Set<GroupId>;
 }
@@ -53,7 +54,7 @@ export class Revoker {
   revoke(lease: Revocable, timeoutMs: number, done: Callback<boolean>): void {
     this.#run(this.#noting(lease, revokeLease(this.#requests, lease.id, lease.groups)), timeoutMs, (outcome) => {
       const isUndecided = outcome instanceof KvorumError && (OUTAGES.mayRetry(outcome) || DENIALS.mayRetry(outcome));
-      if (!isUndecided) return done(outcome);
+      if (!isUndecided) return done(outcome instanceof KvorumError ? outcome : outcome.existed);
       this.#persist(lease, () => undefined);
       done(withOutcome(outcome, 'unknown'));
     });
@@ -69,9 +70,9 @@ export class Revoker {
     wait(DISCARD_WAIT_MS, () => done());
   }
 
-  /** True while the release of the claim with this token is undecided. */
-  isReleasing(group: GroupId, token: Version): boolean {
-    return this.#releasing.has(`${group} ${token}`);
+  /** True while the release of the lock's claim with this token is undecided. */
+  isReleasing(name: Uint8Array, token: Version): boolean {
+    return this.#releasing.has(claimKey(name, token));
   }
 
   /** Calls `done` once no revocation is in progress. After `waitMs` the remaining ones fail with `reason`. */
@@ -98,20 +99,20 @@ export class Revoker {
     });
   }
 
-  #retry({ id, groups }: Revocable): Steps<boolean> {
+  #retry({ id, groups }: Revocable): Steps<Revocation> {
     const requests = this.#requests;
     return retry(requests, DENIALS, () => retry(requests, OUTAGES, () => revokeLease(requests, id, groups)));
   }
 
   /** Makes `isReleasing` true while the steps run. */
-  *#noting<Result>({ id, token }: Revocable, steps: Steps<Result>): Steps<Result> {
-    if (token === undefined) return yield* steps;
-    const claim = `${homeOfLease(id)} ${token}`;
-    this.#releasing.add(claim);
+  *#noting<Result>({ claim }: Revocable, steps: Steps<Result>): Steps<Result> {
+    if (claim === undefined) return yield* steps;
+    const key = claimKey(claim.name, claim.token);
+    this.#releasing.add(key);
     try {
       return yield* steps;
     } finally {
-      this.#releasing.delete(claim);
+      this.#releasing.delete(key);
     }
   }
 
@@ -124,4 +125,8 @@ export class Revoker {
       if (this.#running.size === 0) for (const onIdle of this.#onIdle.splice(0)) onIdle();
     });
   }
+}
+
+function claimKey(name: Uint8Array, token: Version): string {
+  return `${token} ${bytesToMapKey(name)}`;
 }

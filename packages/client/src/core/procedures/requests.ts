@@ -15,7 +15,7 @@ import type {
 } from '@kvorum/common';
 import { groupOfKey, KvorumError, PARTITIONS_MAX } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
-import { definitionOf } from '@kvorum/common/internal';
+import { definitionOf, splitsOf } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
 import type { Freshness } from '../levels.ts';
 import type { ClientPorts } from '../routing/client-ports.ts';
@@ -59,6 +59,17 @@ export class Requests {
   get partitions(): number {
     const { layout } = this.#core;
     return layout === undefined ? PARTITIONS_MAX : layout.groups.length - 1;
+  }
+
+  /** The number of splits in the client's layout; 0 while the layout is unknown. */
+  get splits(): number {
+    const { layout } = this.#core;
+    return layout === undefined ? 0 : splitsOf(layout);
+  }
+
+  /** The group of a key or lock name in the client's layout, which must be known. */
+  groupOf(key: Uint8Array): GroupId {
+    return groupOfKey(this.#core.layout as Layout, key);
   }
 
   run<Result>(steps: Steps<Result>, timeoutMs: number, done: Callback<Result>): Stop {

@@ -2,7 +2,7 @@
  * Sends `atomic` commands. Every transaction, and every write with a TTL, lease or guard, goes through `commit`.
  *
  * Invariant: a command that names a lease is sent only after the lease was prepared for the group of each key that gets
- * it.
+ * it, and only with the splits for which it was prepared.
  */
 import type {
   AtomicCommand,
@@ -12,9 +12,12 @@ import type {
   TransactionCheck,
   TransactionOperation,
 } from '@kvorum/common';
-import { drawLeaseId, groupOfKey, KvorumError, withIdempotency } from '@kvorum/common';
+import { drawLeaseId, KvorumError, withIdempotency } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import { admissionProblem, homeKey } from '../../core/data-path/admission.ts';
+import { addressOfKey } from '../../core/routing/addresses.ts';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
+import { repeatAfterSplit } from '../../calls/across-splits.ts';
 import { badRequest, checkSignal } from '../../calls/options/arguments.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions, GuardOptions, ServedBy } from '../../calls/key-value.ts';
@@ -70,17 +73,11 @@ export function commit<Result>(
     return convert(result, served);
   };
   const idempotency = idempotencyOf(options, command, keyScope);
-  const send = (sent: AtomicCommand, rest: CallOptions): Promise<Result> =>
-    context.call(() => withIdempotency(sent, idempotency), rest, convertReply);
-  if (!command.operations.some(hasLease)) return send(command, options);
-  return prepareLeases(context, command, options).then(
-    (rest) => send(command, rest),
-    (error: unknown) => {
-      if (idempotency === undefined || !(error instanceof KvorumError) || error.code !== 'lease-expired') throw error;
-      // An earlier request with this key may have committed while the lease existed.
-      return send(failingAsExpired(context, command), options);
-    },
-  );
+  const send = (sent: AtomicCommand, rest: CallOptions, address?: GroupAddress): Promise<Result> =>
+    context.call(() => withIdempotency(sent, idempotency), rest, convertReply, undefined, undefined, address);
+  return command.operations.some(hasLease)
+    ? sendWithLeases(context, command, options, idempotency !== undefined, send)
+    : send(command, options);
 }
 
 /** Like `commit`, in the scope's own way if it has one. */
@@ -91,6 +88,28 @@ export function commitIn<Result>(
   convert: (verdict: Verdict, served: ServedBy) => Result,
 ): Promise<Result> {
   return scope.commit?.(command, options, convert) ?? commit(scope.context, command, options, convert, scope.keyScope);
+}
+
+async function sendWithLeases<Result>(
+  context: ClientContext,
+  command: AtomicCommand,
+  options: CallOptions,
+  isIdempotent: boolean,
+  send: (sent: AtomicCommand, rest: CallOptions, address?: GroupAddress) => Promise<Result>,
+): Promise<Result> {
+  const signal = checkSignal(options);
+  const deadlineMs = context.clock.monotonicMs() + context.timeoutOf(options);
+  const rest = (): CallOptions => ({ signal, timeoutMs: Math.max(1, deadlineMs - context.clock.monotonicMs()) });
+  return repeatAfterSplit(() =>
+    prepareLeases(context, command, rest).then(
+      (address) => send(command, { ...rest(), onServed: options.onServed }, address),
+      (error: unknown) => {
+        if (!isIdempotent || !(error instanceof KvorumError) || error.code !== 'lease-expired') throw error;
+        // An earlier request with this key may have committed while the lease existed.
+        return send(failingAsExpired(context, command), options);
+      },
+    ),
+  );
 }
 
 /**
@@ -111,25 +130,22 @@ function leaseOf(operation: TransactionOperation): LeaseId | undefined {
   return 'expiry' in operation && operation.expiry.type === 'lease' ? operation.expiry.lease : undefined;
 }
 
-/** Returns the options for the command itself, with the time that is left. */
+/** Returns the command's address in the layout for which its leases are prepared. `rest` gives the time left. */
 async function prepareLeases(
   context: ClientContext,
   command: AtomicCommand,
-  options: CallOptions,
-): Promise<CallOptions> {
-  const signal = checkSignal(options);
-  const deadlineMs = context.clock.monotonicMs() + context.timeoutOf(options);
-  const rest = (): CallOptions => ({ signal, timeoutMs: Math.max(1, deadlineMs - context.clock.monotonicMs()) });
+  rest: () => CallOptions,
+): Promise<GroupAddress> {
   const layout = context.core.layout ?? (await context.ready(rest()));
   // A command that will be refused must not extend a lease to another group.
   const problem = admissionProblem({ operation: command, address: undefined }, layout);
   if (problem !== undefined) throw new KvorumError(problem.code, problem.message);
   const parts = new Map<string, Promise<unknown>>();
   for (const operation of command.operations) {
-    const [lease, group] = [leaseOf(operation), groupOfKey(layout, operation.key)];
-    if (lease !== undefined && !parts.has(`${lease} ${group}`))
-      parts.set(`${lease} ${group}`, context.prepareLease(lease, group, rest()));
+    const [lease, address] = [leaseOf(operation), addressOfKey(layout, operation.key)];
+    if (lease !== undefined && !parts.has(`${lease} ${address.group}`))
+      parts.set(`${lease} ${address.group}`, context.prepareLease(lease, address, rest()));
   }
   await Promise.all(parts.values()).catch(throwAsNotApplied);
-  return { ...rest(), onServed: options.onServed };
+  return addressOfKey(layout, homeKey(command));
 }
