@@ -44,15 +44,14 @@ async function setUp({ hostsReplicas = true, hasQuota = false } = {}) {
     });
     const submit = vi.spyOn((own as NetworkClient).context(), 'submit');
     const get = vi.spyOn(own, 'get');
+    const nodes = [...alive].map((id) => ({ ...layout.nodes[0]!, id, address: { host: '127.0.0.1', port: id } }));
+    const withMembers = { ...(await own.ready()), nodes };
     const node = {
-      layout: () => own.layout,
+      layout: () => withMembers,
       connect: () => own,
       revisionOf: (group: number) => (hostsReplicas ? revisions.get(group) : undefined),
       historyLimitsOf: () => NO_HISTORY,
-      earlierMembers: () =>
-        [...alive]
-          .filter((id) => id < self)
-          .map((id) => ({ ...layout.nodes[0]!, id, address: { host: '127.0.0.1', port: id } })),
+      earlierMembers: () => nodes.filter(({ id }) => alive.has(id) && id < self),
     };
     return { self, inspect, submit, get, services: new Services(node, settingsWith({}), onError) };
   };
