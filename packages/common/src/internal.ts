@@ -177,6 +177,7 @@ export {
   firstSplitsOf,
   heirsOf,
   layoutAfter,
+  lineageOf,
   plannedCountsOf,
   SPLIT_FACTOR_MAX,
   SPLITS_MAX,

@@ -62,6 +62,11 @@ export function ancestorOf(counts: Counts, group: GroupId, splits: number): Grou
   return 1 + ((group - 1) % (counts[splits] as number));
 }
 
+/** The groups that have held this group's hashes, under each count. The last is the group itself. @internal */
+export function lineageOf(counts: Counts, group: GroupId): GroupId[] {
+  return counts.map((_, splits) => ancestorOf(counts, group, splits));
+}
+
 /** The number of splits after which the group first existed. @internal */
 export function firstSplitsOf(counts: Counts, group: GroupId): number {
   return counts.findIndex((count) => group <= count);

@@ -151,7 +151,7 @@ export class RequestDispatcher {
     const prefixes = this.#prefixesOf(link);
     if (prefixes.length === 0) return waiter;
     if (request.query.type !== 'quota-use')
-      return checkingPageOwners(prefixes, groups.layout, request, waiter, (read, next) =>
+      return checkingPageOwners(prefixes, groups, request, waiter, (read, next) =>
         this.#submit(groups, read, true, next, link),
       );
     const reply = (answer: GroupReply): void =>

@@ -5,9 +5,9 @@
  * Invariant: the owner is read after the attachments, from a state that is at least as new, or from the same cluster
  * snapshot. So a reply holds nothing that was written after a rename beyond the prefixes.
  */
-import type { GroupReply, GroupRequest, Layout, Version, Versioned } from '@kvorum/common';
+import type { GroupId, GroupReply, GroupRequest, Layout, Version, Versioned } from '@kvorum/common';
 import { groupOfKey, isReadReply } from '@kvorum/common';
-import { keyOfId, retentionKeyOf } from '@kvorum/common/internal';
+import { countsOf, keyOfId, lineageOf, retentionKeyOf } from '@kvorum/common/internal';
 import { refusal } from '../../messages/replies.ts';
 import type { Waiter } from '../../messages/waiter.ts';
 import { attachmentIdsIn, coversOwner, FOREIGN_PAGES, formerOwnerIn } from '../../state/page-rights.ts';
@@ -21,19 +21,18 @@ const FOREIGN = refusal(FOREIGN_PAGES.code, FOREIGN_PAGES.message);
 /** Returns the waiter to serve the request with. `submit` serves a further read on behalf of the same client. */
 export function checkingPageOwners(
   prefixes: readonly Uint8Array[],
-  layout: Layout,
+  host: { readonly layout: Layout },
   request: Read,
   waiter: Waiter,
   submit: (request: Read, waiter: Waiter) => void,
 ): Waiter {
-  // A scan asks every group, and only one of them has the attachments.
-  const isInGroup = (key: Uint8Array): boolean => groupOfKey(layout, key) === request.group;
-  const ids = [...attachmentIdsIn(request.query)].filter((id) =>
-    [keyOfId('owner', id), retentionKeyOf(id)].every(isInGroup),
-  );
-  if (ids.length === 0) return waiter;
+  const named = [...attachmentIdsIn(request.query)];
+  if (named.length === 0) return waiter;
   const reply = (answer: GroupReply): void => {
     if (!isReadReply(answer)) return waiter.reply(answer);
+    const isInGroup = (key: Uint8Array): boolean => hasAnsweredFor(key, host.layout, request.group, answer);
+    const ids = named.filter((id) => [keyOfId('owner', id), retentionKeyOf(id)].every(isInGroup));
+    if (ids.length === 0) return waiter.reply(answer);
     let left = ids.length;
     let failure: GroupReply | undefined;
     const settle = (refused?: GroupReply): void => {
@@ -50,6 +49,17 @@ export function checkingPageOwners(
   return { reply, budget: waiter.budget };
 }
 
+/**
+ * Whether the answer of the group covers the key's hash. A scan asks every group, and only one of them has the
+ * attachments. A read that was routed or pinned before a split finds them in an ancestor of their present group.
+ */
+function hasAnsweredFor(key: Uint8Array, layout: Layout, group: GroupId, answer: GroupReply): boolean {
+  const present = groupOfKey(layout, key);
+  if (group === present) return true;
+  const isEmpty = answer.type === 'page' && answer.count === 0 && answer.next === undefined;
+  return !isEmpty && lineageOf(countsOf(layout), present).includes(group);
+}
+
 function readOwner(id: string, get: Get, done: (owner: Uint8Array | undefined) => void): void {
   get(keyOfId('owner', id), (record) => {
     if (record !== undefined) done(record.value);
@@ -61,5 +71,6 @@ function readOwner(id: string, get: Get, done: (owner: Uint8Array | undefined) =
 function readAfter(earlier: Read, floor: Version, key: Uint8Array): Read {
   const query = { type: 'get', key } as const;
   if (earlier.type === 'read' && earlier.snapshot !== undefined) return { ...earlier, query };
-  return { type: 'local-read', group: earlier.group, query, floor, ageMsMax: undefined, after: undefined };
+  const { group, splits } = earlier;
+  return { type: 'local-read', group, splits, query, floor, ageMsMax: undefined, after: undefined };
 }
