@@ -13,7 +13,7 @@
  *   2,000 other changes in the transaction.
  *
  * Items are encoded as in value.ts. The ID below routes the pages to the partition of their key, which saves a
- * two-phase commit until a RENAME.
+ * two-phase commit until a RENAME, or a split that parts them (placement.ts).
  *
  * HIDDEN is the prefix of hidden keys. ID is 16 random characters in braces, chosen at each move into pages. RENAME
  * keeps the ID. If a transaction frees more than 2,048 pages and up to 2 MiB remain, the rest gets a new ID, and the

@@ -8,20 +8,19 @@
  *
  * State: the pages of the open collections, the messages, and the changes so far.
  */
-import { randomBytes } from 'node:crypto';
-import { groupOfHash, keyHash, KvorumError } from '@kvorum/common';
-import { ATTACHMENT_ID_BYTES, attachmentIdBeside } from '@kvorum/common/internal';
+import { KvorumError } from '@kvorum/common';
 import { VALUE_BYTES_MAX } from '../limits.ts';
-import { toBytes } from '../resp/reply.ts';
 import { CHUNK_NONCE_BYTES, encodeReference } from './chunks.ts';
 import { DraftChunks } from './draft-chunks.ts';
-import type { Change, DraftHost, LayoutSummary, Ttl } from './draft-host.ts';
+import type { Change, DraftHost, Ttl } from './draft-host.ts';
 import { encodeItems, parseItems } from './items.ts';
 import { LongText } from './long-text.ts';
 import type { ChannelKind } from './names.ts';
 import { eventKeyOf, isHiddenKey, KEPT_PREFIXES, queryOf } from './names.ts';
 import type { PageHost } from './pages.ts';
 import { headKeyOf, ownerKeyOf, PAGE_BYTES, Pages, STAMP_BYTES, treesOf } from './pages.ts';
+import { newLastingIdBeside } from './placement.ts';
+import { randomText } from './random-text.ts';
 import type { Stream } from './stream.ts';
 import { headerOf, spendReserve } from './stream.ts';
 import { mayHaveChunks } from './tree.ts';
@@ -190,7 +189,7 @@ export class Writes implements PageHost {
    * A value with chunks takes the id that it had in an earlier attempt, even under another key, such as a new job's.
    */
   #newId(key: string, hasChunks: boolean): string {
-    return (hasChunks ? this.chunks.takeStagedId() : undefined) ?? newIdBeside(key, this.#host.layout);
+    return (hasChunks ? this.chunks.takeStagedId() : undefined) ?? newLastingIdBeside(key, this.#host.layout);
   }
 
   /**
@@ -276,17 +275,4 @@ function bytesOf(collection: Collection): number {
 function keepsOrder(collection: Collection): boolean {
   if (collection.type !== 'hash' || collection.fields.size > ORDERED_FIELDS_MAX) return false;
   return collection.fields.slice().every((entry) => entry.every(({ length }) => length <= ORDERED_ITEM_BYTES_MAX));
-}
-
-/** An unused id whose attachments lie in the partition of the key. */
-export function newIdBeside(key: string, layout: LayoutSummary, start = ''): string {
-  return attachmentIdBeside(toBytes(key), start + randomText(ATTACHMENT_ID_BYTES), (each) => groupOf(each, layout));
-}
-
-export function groupOf(key: Uint8Array, layout: LayoutSummary): number {
-  return groupOfHash(keyHash(layout, key), layout.partitions);
-}
-
-export function randomText(length: number): string {
-  return randomBytes(length).toString('base64url').slice(0, length);
 }

@@ -7,7 +7,7 @@ import { encodeItems } from '../data/items.ts';
 import { bytesOfItem, encodeNode, headKeyOf, PAGE_BYTES, pageKeyOf, STAMP_BYTES } from '../data/pages.ts';
 import type { Entry, Node } from '../data/tree.ts';
 import { nodeOf, shortestBetween } from '../data/tree.ts';
-import { randomText } from '../data/writes.ts';
+import { randomText } from '../data/random-text.ts';
 import type { Parts, ReadTree, Sorter } from './content.ts';
 import { needsChunks } from './long-values.ts';
 

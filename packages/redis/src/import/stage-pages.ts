@@ -17,7 +17,7 @@ import { headKeyOf, ownerKeyOf, PAGE_BYTES } from '../data/pages.ts';
 import type { Entry } from '../data/tree.ts';
 import type { Link } from '../data/value.ts';
 import { encodeLink } from '../data/value.ts';
-import { newIdBeside } from '../data/writes.ts';
+import { newLastingIdBeside } from '../data/placement.ts';
 import { NAME_BYTES_MAX } from '../limits.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import { ignoreOutage } from '../services/cluster/own-cluster.ts';
@@ -49,7 +49,7 @@ export interface PagedCopy {
 export async function stagePages(target: Target, copy: PagedCopy): Promise<Outcome> {
   const { client, timeoutMs, signal } = target;
   const { key, version } = copy;
-  const id = newIdBeside(key, target.shape);
+  const id = newLastingIdBeside(key, target.shape);
   const link = toBytes(encodeLink({ ...copy.link, id }));
   const record = toBytes(ownerKeyOf(id));
   const staging = stagingKeyOf(key);

@@ -10,12 +10,12 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { KvorumError } from '@kvorum/common';
-import { groupOfHash, keyHash } from '@kvorum/common';
 import { checkInvariant, hiddenKinds } from '@kvorum/common/internal';
 import type { Request, Step } from '../../commands/request.ts';
 import { isRequest, reduce } from '../../commands/request.ts';
 import { encodeReply } from '../../resp/encode-reply.ts';
 import type { Reply } from '../../resp/reply.ts';
+import { partitionOf } from '../../data/placement.ts';
 import { toBytes } from '../../resp/reply.ts';
 import { failureReplies, isExpected, isNotApplied } from '../failures.ts';
 import type { TransactionHost } from '../transaction/host.ts';
@@ -121,9 +121,8 @@ export class Executor {
   #onlyPartitionOf(keys: readonly string[]): string {
     const { shape } = this.host.store.services.cluster;
     if (shape === undefined) return '';
-    const groupOf = (key: string): number => groupOfHash(keyHash(shape, toBytes(key)), shape.partitions);
-    const first = groupOf(keys[0] as string);
-    return keys.every((key) => groupOf(key) === first) ? String(first) : '';
+    const first = partitionOf(toBytes(keys[0] as string), shape);
+    return keys.every((key) => partitionOf(toBytes(key), shape) === first) ? String(first) : '';
   }
 
   async #run(initialJobs: readonly Job[], takeMore?: () => Job[]): Promise<void> {

@@ -2,7 +2,7 @@
 import { SLACK_ID_START } from '@kvorum/common/internal';
 import type { LayoutSummary } from '../../data/draft-host.ts';
 import { headKeyOf } from '../../data/pages.ts';
-import { groupOf, newIdBeside } from '../../data/writes.ts';
+import { newIdBeside, partitionOf } from '../../data/placement.ts';
 import { toBytes } from '../../resp/reply.ts';
 import type { Done } from '../run-batch.ts';
 
@@ -13,6 +13,6 @@ import type { Done } from '../run-batch.ts';
 export function slackKeysOf({ mayUseSlack, used, changes }: Done, layout: LayoutSummary): string[] {
   if (!mayUseSlack) return [];
   const keys = used.concat(changes.map(({ key }) => key));
-  const keyByGroup = new Map(keys.map((key) => [groupOf(toBytes(key), layout), key]));
-  return Array.from(keyByGroup.values(), (key) => headKeyOf(newIdBeside(key, layout, SLACK_ID_START)));
+  const keyByPartition = new Map(keys.map((key) => [partitionOf(toBytes(key), layout), key]));
+  return Array.from(keyByPartition.values(), (key) => headKeyOf(newIdBeside(key, layout, SLACK_ID_START)));
 }

@@ -21,7 +21,7 @@ import { Glob, matches } from '../../data/glob.ts';
 import { encodeItems, parseItems } from '../../data/items.ts';
 import type { ChannelKind } from '../../data/names.ts';
 import { ownKeys, parseReceiversQuery } from '../../data/names.ts';
-import { randomText } from '../../data/writes.ts';
+import { randomText } from '../../data/random-text.ts';
 import { inPairs } from '../../resp/encode-reply.ts';
 import { fail, fromBytes, toBytes } from '../../resp/reply.ts';
 import type { OwnCluster } from '../cluster/own-cluster.ts';
