@@ -7,9 +7,10 @@
  */
 import type { Bytes, ReadLevel, ServedBy } from '@kvorum/client';
 import { catchUpWith, formatToken, parseToken } from '@kvorum/client';
-import { revisionSeenBy } from '@kvorum/client/internal';
+import { revisionSeenBy, transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Layout, Version } from '@kvorum/common';
 import { encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
+import { countsOf, lineageOf } from '@kvorum/common/internal';
 import { parsed } from './parameters.ts';
 import type { Call } from './route.ts';
 
@@ -49,8 +50,12 @@ async function follow(
   select: (groupOf: (key: Uint8Array) => GroupId) => GroupId[],
 ): Promise<void> {
   const waiting = { timeoutMs: options.timeoutMs };
-  const layout = client.layout ?? (await client.ready(waiting));
-  if (after.clusterId !== layout.clusterId || [...after.revisions.keys()].some((id) => id >= layout.groups.length))
+  const lastGroup = Math.max(...after.revisions.keys());
+  let layout = client.layout ?? (await client.ready(waiting));
+  // The token may come from a node that has learned of a split earlier.
+  if (after.clusterId === layout.clusterId && lastGroup >= layout.groups.length)
+    layout = await transactionPartsOf(client).refreshLayout(waiting);
+  if (after.clusterId !== layout.clusterId || lastGroup >= layout.groups.length)
     throw new KvorumError('foreign-session', 'the session token belongs to another cluster; omit the parameter after');
   const groups = select((key) => groupOfKey(layout, key));
   await catchUpWith(client, after, groups, waiting);
@@ -75,11 +80,16 @@ export class Session {
     return served.revision === 0 ? this : this.#raise(served.group, revisionSeenBy(served, version));
   }
 
-  /** Only a transaction's home is in `served`. The client has seen its revisions in the groups of the other keys. */
+  /**
+   * Only a transaction's home is in `served`. The client has seen its revisions in the groups of the other keys, or in
+   * their ancestors if a split has followed the commit.
+   */
   noteTransaction(served: ServedBy, keys: readonly Bytes[]): this {
-    const { layout, session } = this.#call.client;
-    const groups = keys.map((key) => groupOfKey(layout as Layout, typeof key === 'string' ? encodeUtf8(key) : key));
-    const others = groups.filter((group) => group !== served.group);
+    const { session } = this.#call.client;
+    const layout = this.#call.client.layout as Layout;
+    const counts = countsOf(layout);
+    const groups = keys.map((key) => groupOfKey(layout, typeof key === 'string' ? encodeUtf8(key) : key));
+    const others = groups.flatMap((group) => lineageOf(counts, group)).filter((group) => group !== served.group);
     const seen = others.length === 0 ? undefined : parseToken(session.token()).revisions;
     for (const group of others) this.#raise(group, seen?.get(group) ?? 0);
     return this.note(served);

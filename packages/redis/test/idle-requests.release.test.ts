@@ -28,8 +28,10 @@ function start(shape: ClusterShape) {
     pass,
     redis: cluster.redisAt(ports[0]!),
     hostsOf: (name: string) => layout.groups[groupOf(name)]!.members.map((id) => world.processOf(id)!),
-    pagesBeside: (name: string) => time.until(transactionPartsOf(client).countIn(groupOf(name), PAGES)),
-    ownersBeside: (name: string) => time.until(transactionPartsOf(client).countIn(groupOf(name), OWNER_RECORDS)),
+    pagesBeside: (name: string) =>
+      time.until(transactionPartsOf(client).countIn({ group: groupOf(name), splits: 0 }, PAGES)),
+    ownersBeside: (name: string) =>
+      time.until(transactionPartsOf(client).countIn({ group: groupOf(name), splits: 0 }, OWNER_RECORDS)),
     /** Lets the slowest poll notice the last write, and then counts for one period of it. */
     idleRate: async () => {
       await pass(70);

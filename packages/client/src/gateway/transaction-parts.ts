@@ -6,14 +6,15 @@ import type {
   AtomicCommand,
   GroupId,
   KeyRange,
+  Layout,
   Page,
   ScanDetail,
   TransactionCheck,
   TransactionOperation,
   Version,
 } from '@kvorum/common';
-import { groupOfKey, keysWith, KvorumError, NO_KEY } from '@kvorum/common';
-import type { HistoryReach } from '@kvorum/common/internal';
+import { KvorumError, NO_KEY } from '@kvorum/common';
+import type { GroupAddress, HistoryReach } from '@kvorum/common/internal';
 import { NEVER, READ_HISTORY_POLICY } from '@kvorum/common/internal';
 import type { WriteFilter } from '../core/data-path/deadlines.ts';
 import type { KeyStep, LargeOutcome } from '../core/procedures/large-transaction.ts';
@@ -23,9 +24,12 @@ import { Reservation } from '../core/procedures/reservation.ts';
 import type { KeyRead, ReadHost } from '../core/procedures/snapshot-read.ts';
 import { readSnapshot, steadyBetween } from '../core/procedures/snapshot-read.ts';
 import { extensionCheck, formOf } from '../core/procedures/transaction-form.ts';
+import { repeatAfterSplit } from '../calls/across-splits.ts';
 import { awaiting } from '../calls/boundary/bridge.ts';
 import type { Client } from '../client/client.ts';
 import type { ClientContext } from '../calls/context.ts';
+import { refreshLayout } from '../calls/current-layout.ts';
+import type { CallOptions } from '../calls/key-value.ts';
 import type { Lease } from '../coordination/leases/leases.ts';
 import type { NetworkClient } from '../client/network-client.ts';
 import { sourceOf } from '../keys/reads/range-reads.ts';
@@ -131,32 +135,30 @@ export class TransactionParts {
   }
 
   /** The entries under a prefix that contains a whole routing tag, and so lies in one group. */
-  async *scanGroup(prefix: Uint8Array): AsyncGenerator<Scanned, void, undefined> {
-    const context = this.#context;
-    const group = groupOfKey(context.core.layout ?? (await context.ready(NO_OPTIONS)), prefix);
-    yield* this.scanIn(group, keysWith(prefix), 'values');
+  scanGroup(prefix: Uint8Array): AsyncGenerator<Scanned, void, undefined> {
+    return this.pages.scanTagged(prefix);
   }
 
-  /** One group's entries in a range. */
+  /** One group's entries in a range. After a split, the scan continues in the group's heirs. */
   async *scanIn(
-    group: GroupId,
+    address: GroupAddress,
     range: KeyRange,
     detail: ScanDetail,
     limit = Infinity,
   ): AsyncGenerator<Scanned, void, undefined> {
     const { ask } = await sourceOf(this.#context, NO_OPTIONS);
-    yield* scanGroups([{ group, splits: 0 }], ask, { range, reverse: false, limit }, detail);
+    yield* scanGroups([address], ask, { range, reverse: false, limit }, detail);
   }
 
-  async countIn(group: GroupId, range: KeyRange): Promise<number> {
+  async countIn(address: GroupAddress, range: KeyRange): Promise<number> {
     const { ask } = await sourceOf(this.#context, NO_OPTIONS);
-    return countGroups([{ group, splits: 0 }], ask, { range, reverse: false, limit: Infinity });
+    return countGroups([address], ask, { range, reverse: false, limit: Infinity });
   }
 
   /** Like `countIn`, page by page and with a summary of the TTLs. */
-  async *countWithTtlsIn(group: GroupId, range: KeyRange): AsyncIterable<Page> {
+  async *countWithTtlsIn(address: GroupAddress, range: KeyRange): AsyncIterable<Page> {
     const { ask } = await sourceOf(this.#context, NO_OPTIONS);
-    yield* countWithTtls({ group, splits: 0 }, ask, range);
+    yield* countWithTtls(address, ask, range);
   }
 
   /** The current versions of ascending keys that have few others between them; undefined for an absent key. */
@@ -180,14 +182,14 @@ export class TransactionParts {
   }
 
   /** Any one group can tell: a restore marks all before its first write, and clears none before its last. */
-  isRestoring(group: GroupId): Promise<boolean> {
-    return this.pages.isRestoring(group);
+  isRestoring(address: GroupAddress): Promise<boolean> {
+    return this.pages.isRestoring(address);
   }
 
-  async historyReach(group: GroupId): Promise<HistoryReach> {
+  async historyReach(address: GroupAddress): Promise<HistoryReach> {
     const filter = filterOf({ start: NO_KEY, end: undefined }, 1, NEVER);
     const query = { ...filter, before: undefined, isDetailed: true } as const;
-    const { reply } = await this.#context.submit(query, NO_OPTIONS, undefined, { group, splits: 0 });
+    const { reply } = await this.#context.submit(query, NO_OPTIONS, undefined, address);
     if (reply.type !== 'history' || reply.reach === undefined) throw unexpected(reply);
     return reply.reach;
   }
@@ -196,16 +198,18 @@ export class TransactionParts {
    * The prefixes of `--keep-previous`, from the partition with this number modulo their count. Needs the role admin.
    */
   async keptPrefixes(partition: number, timeoutMs: number): Promise<readonly Uint8Array[]> {
-    const groups = await this.#context.dataGroups({ timeoutMs });
-    const { reply } = await this.#context.submit(
-      READ_HISTORY_POLICY,
-      { timeoutMs },
-      undefined,
-      groups[partition % groups.length],
-    );
+    const { reply } = await repeatAfterSplit(async () => {
+      const groups = await this.#context.dataGroups({ timeoutMs });
+      return this.#context.submit(READ_HISTORY_POLICY, { timeoutMs }, undefined, groups[partition % groups.length]);
+    });
     const result = resultIn(reply);
     if (result.type !== 'history-policy') throw unexpected(result);
     return result.prefixes;
+  }
+
+  /** Returns the newest layout that a majority of the nodes has. */
+  async refreshLayout(options: CallOptions): Promise<Layout> {
+    return refreshLayout(this.#context, await this.#context.ready(options), options);
   }
 
   /** Calls `ClientCore.awaitOutcomes`, which applies to all calls of the client. */

@@ -8,7 +8,7 @@
  * cluster has the noted value.
  */
 import type { Command } from '@kvorum/common';
-import { encodeUtf8, keysWith, mapKeyToBytes } from '@kvorum/common';
+import { encodeUtf8, mapKeyToBytes } from '@kvorum/common';
 import type { HistorySetCommand } from '@kvorum/common/internal';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { hasLog } from '../core/data-path/admission.ts';
@@ -31,7 +31,7 @@ export class RestoreNotes {
     if (!hasLog(context.core.layout ?? (await context.ready(options)))) return new RestoreNotes(undefined);
     const notes = new RestoreNotes(async (command) => resultIn((await context.submit(command, options)).reply));
     const store = new PageStore(context, options);
-    for await (const { key, value = new Uint8Array() } of store.scanIn(await store.groupOf(PREFIX), keysWith(PREFIX)))
+    for await (const { key, value = new Uint8Array() } of store.scanTagged(PREFIX))
       notes.#texts.set(textDecoder.decode(key.subarray(PREFIX.length)), textDecoder.decode(value));
     return notes;
   }

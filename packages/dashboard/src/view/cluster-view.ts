@@ -24,7 +24,7 @@ export interface ClusterView {
   /** Each problem with its remedy, worst first. The texts quote the nodes, and are not escaped. @internal */
   readonly findings: readonly { readonly kind: 'outage' | 'fault' | 'warning'; readonly text: string }[];
   readonly nodes: readonly NodeView[];
-  /** Group 0 holds the metadata. Groups 1 to N are the partitions: equal arcs of the hash ring, in order. */
+  /** Group 0 holds the metadata. Groups 1 to N are the partitions: each holds an equal range of the hashes. */
   readonly groups: readonly GroupView[];
   /** The addresses of the servers that wait as spares. */
   readonly spares: readonly string[];

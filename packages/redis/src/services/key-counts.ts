@@ -6,11 +6,13 @@
  * Once an INFO has gone without them, they are therefore kept current for as long as INFO is in use.
  *
  * State: each partition's counts and their revisions, the count in progress, the end of the last count, and the time
- * until which the counts are kept current. Invariant: a pause separates two counts, however often INFO is called.
+ * until which the counts are kept current. Invariants: a pause separates two counts, however often INFO is called; the
+ * totals never mix counts from before and after a split.
  */
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Version } from '@kvorum/common';
 import { keysWith } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { databasePrefix, DATABASES } from '../data/names.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
@@ -48,7 +50,11 @@ export class KeyCounts {
   readonly #counts = new Map<GroupId, readonly Count[]>();
   readonly #seen = new Map<GroupId, Version>();
   readonly #seenHidden = new Map<GroupId, Version>();
+  /** The splits of the layout by which `#counts` divides the keys. */
+  #splits = 0;
   #totals: readonly Count[] = [];
+  /** Whether the totals cover every partition. One that is unavailable keeps its last counts. */
+  #isComplete = false;
   #running: RunningCount | undefined;
   #countedMs = -Infinity;
   #keptCurrentUntilMs = -Infinity;
@@ -77,7 +83,8 @@ export class KeyCounts {
   async refresh(nowMs: number, waitMs: number): Promise<boolean> {
     const count = this.#countIfDue(nowMs);
     if (count !== undefined) await waitAtMost(count.ended, waitMs - (nowMs - count.sinceMs));
-    return this.#isComplete() && nowMs - this.#countedMs < Math.max(USABLE_MS_MIN, 2 * this.#pauseMs);
+    const isComplete = this.#isComplete || this.#cluster.layout === undefined;
+    return isComplete && nowMs - this.#countedMs < Math.max(USABLE_MS_MIN, 2 * this.#pauseMs);
   }
 
   /** Records a program's INFO. One that got no counts starts the period of current counts, and any one extends it. */
@@ -97,17 +104,17 @@ export class KeyCounts {
     return this.#running;
   }
 
-  /** Whether every partition has been counted. One that is unavailable keeps its last counts. */
-  #isComplete(): boolean {
-    return this.#cluster.groups.every((group) => this.#counts.has(group));
-  }
-
   get #pauseMs(): number {
     return Math.max(PAUSE_MS_MIN, PAUSE_MS_PER_KEY * sumOf(this.#totals).keys);
   }
 
   async #countTotals(): Promise<void> {
-    await this.#countChanged().catch(ignoreOutage);
+    await this.#revisions.refresh(0).catch(ignoreOutage);
+    const { groups, splits } = this.#cluster;
+    if (splits !== this.#splits) this.#counts.clear();
+    this.#splits = splits;
+    await this.#countChanged();
+    this.#isComplete = groups.length > 0 && groups.every((group) => this.#counts.has(group));
     const partitions = [...this.#counts.values()];
     this.#totals = Array.from({ length: DATABASES }, (_, at) =>
       sumOf(partitions.map((counts) => counts[at] ?? NO_KEYS)),
@@ -116,7 +123,6 @@ export class KeyCounts {
   }
 
   async #countChanged(): Promise<void> {
-    await this.#revisions.refresh(0);
     const changed = this.#revisions.changedSince(this.#seen);
     const hidden = this.#revisions.changedSince(this.#seenHidden, 'hidden');
     // The node's own replica may lag. It cannot prove that a partition is empty, or unchanged while it holds writes.
@@ -133,24 +139,26 @@ export class KeyCounts {
   /** `hiddenRevision` is undefined if no hidden key has changed. */
   async #count(group: GroupId, revision: Version, hiddenRevision: Version | undefined): Promise<void> {
     const last = hiddenRevision === undefined ? this.#counts.get(group) : undefined;
-    const counts = last === undefined ? await this.#countAll(group) : last.with(0, await this.#countDatabase(group, 0));
+    const address = { group, splits: this.#splits };
+    const counts =
+      last === undefined ? await this.#countAll(address) : last.with(0, await this.#countDatabase(address, 0));
     this.#counts.set(group, counts);
     this.#seen.set(group, revision);
     if (hiddenRevision !== undefined) this.#seenHidden.set(group, hiddenRevision);
   }
 
-  async #countAll(group: GroupId): Promise<Count[]> {
+  async #countAll(address: GroupAddress): Promise<Count[]> {
     const counts = Array<Count>(DATABASES).fill(NO_KEYS);
-    for (let database = 0; database < DATABASES; database = await this.#firstInUse(group, database + 1))
-      counts[database] = await this.#countDatabase(group, database);
+    for (let database = 0; database < DATABASES; database = await this.#firstInUse(address, database + 1))
+      counts[database] = await this.#countDatabase(address, database);
     return counts;
   }
 
-  async #countDatabase(group: GroupId, database: number): Promise<Count> {
+  async #countDatabase(address: GroupAddress, database: number): Promise<Count> {
     const parts = transactionPartsOf(this.#cluster.client);
     const range = keysWith(toBytes(databasePrefix(database)));
     let total = NO_KEYS;
-    for await (const { count, ttls = { count: 0, meanMs: 0 } } of parts.countWithTtlsIn(group, range)) {
+    for await (const { count, ttls = { count: 0, meanMs: 0 } } of parts.countWithTtlsIn(address, range)) {
       const deadlineSumMs = ttls.count * (performance.now() + ttls.meanMs);
       total = add(total, { keys: count, expiring: ttls.count, deadlineSumMs });
     }
@@ -158,10 +166,10 @@ export class KeyCounts {
   }
 
   /** Returns the first database from this one on that has a key, or else `DATABASES`. It takes one read. */
-  async #firstInUse(group: GroupId, from: number): Promise<number> {
+  async #firstInUse(address: GroupAddress, from: number): Promise<number> {
     if (from === DATABASES) return from;
     const range = { start: toBytes(databasePrefix(from)), end: NAMED_KEYS.end };
-    for await (const { key } of transactionPartsOf(this.#cluster.client).scanIn(group, range, 'keys', 1))
+    for await (const { key } of transactionPartsOf(this.#cluster.client).scanIn(address, range, 'keys', 1))
       return parseInt(fromBytes(key).charAt(hiddenKinds.named.length), DATABASES);
     return DATABASES;
   }

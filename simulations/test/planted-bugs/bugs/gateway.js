@@ -77,7 +77,7 @@ export const gatewayBugs = [
     'direct-read-of-deposed-leader',
     'The validation reads directly although no quorum has confirmed the leader.',
     'readAgain',
-    '&& confirmed.has(read.group)',
+    '&& confirmed.has(again.group)',
     '',
   ),
   mutant(

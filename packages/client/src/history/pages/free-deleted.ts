@@ -1,6 +1,7 @@
 /** Frees the pages of deleted collections without waiting for a gateway, before a purge or a restore. Stateless. */
-import type { GroupId, KeyRange } from '@kvorum/common';
+import type { KeyRange } from '@kvorum/common';
 import { bytesToMapKey, defaultLimits, equalBytes, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import {
   attachmentIdOf,
   decodeRetention,
@@ -24,12 +25,12 @@ const ATTEMPTS_MAX = 8;
 /** Frees the pages that once belonged to a key of the range, or to any key. */
 export async function freeDeleted(context: ClientContext, options: CallOptions, range?: KeyRange): Promise<void> {
   const store = new PageStore(context, options);
-  for (const { group } of await context.dataGroups(options)) {
+  for (const address of await context.dataGroups(options)) {
     // A gateway may turn an owner record into a retention record meanwhile, so those come second.
-    await settleAll(store, group, OWNER_RECORDS, async (record) => {
-      return !isIn(range, record.value) || freeIfUnlinked(store, group, record);
+    await settleAll(store, address, OWNER_RECORDS, async (record) => {
+      return !isIn(range, record.value) || freeIfUnlinked(store, address, record);
     });
-    await settleAll(store, group, RETENTION_RECORDS, async (record) => {
+    await settleAll(store, address, RETENTION_RECORDS, async (record) => {
       const retention = decodeRetention(record);
       return !isIn(range, retention.owner) || store.endRetention(retention);
     });
@@ -49,7 +50,7 @@ type StoredRecord = Pick<Scanned, 'key' | 'version'> & { readonly value: Uint8Ar
 /** Calls `settle` for each record, and again with the record's new state while it returns false. */
 async function settleAll(
   store: PageStore,
-  group: GroupId,
+  address: GroupAddress,
   range: KeyRange,
   settle: (record: StoredRecord) => Promise<boolean>,
 ): Promise<void> {
@@ -64,14 +65,14 @@ async function settleAll(
     throw new KvorumError('conflict', 'a deleted Redis collection keeps changing');
   }
   const batch: Scanned[] = [];
-  for await (const record of store.scanIn(group, range)) {
+  for await (const record of store.scanIn(address, range)) {
     batch.push(record);
     if (batch.length === CONCURRENCY) await Promise.all(batch.splice(0).map(settleOne));
   }
   await Promise.all(batch.map(settleOne));
 }
 
-async function freeIfUnlinked(store: PageStore, group: GroupId, record: StoredRecord): Promise<boolean> {
+async function freeIfUnlinked(store: PageStore, address: GroupAddress, record: StoredRecord): Promise<boolean> {
   const { key, value: owner } = record;
   const id = attachmentIdOf(key);
   // Malformed records are left to the gateways.
@@ -79,7 +80,7 @@ async function freeIfUnlinked(store: PageStore, group: GroupId, record: StoredRe
   if (keyValueProblem(owner, 0, defaultLimits) !== undefined) return true;
   // A restore may write pages before their key.
   const isLinked = async () => linkOf((await store.get(owner))?.value ?? new Uint8Array()) === id;
-  if ((await isLinked()) || (await store.isRestoring(group))) return true;
+  if ((await isLinked()) || (await store.isRestoring(address))) return true;
   // Whatever links to the pages again writes their head. The owner may change too often for a check of its version.
   const head = keyOfId('attachment', id);
   const version = (await store.get(head))?.version ?? 0;

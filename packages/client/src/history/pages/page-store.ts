@@ -1,8 +1,10 @@
 /** Reads and frees the pages of large collections, for gateways, purges, restores and reverts. Stateless. */
 import type { GroupId, KeyRange, TransactionOperation, Versioned } from '@kvorum/common';
 import { groupOfKey, keysWith } from '@kvorum/common';
-import type { KeyVersion, RetentionRecord } from '@kvorum/common/internal';
+import type { GroupAddress, KeyVersion, RetentionRecord } from '@kvorum/common/internal';
 import { ATTACHMENT_ID_BYTES, keyOfId, linkOf, retentionKeyOf } from '@kvorum/common/internal';
+import { inHeirs } from '../../calls/across-splits.ts';
+import { addressOfKey } from '../../core/routing/addresses.ts';
 import { RestoreMarkers } from '../../cluster/restore-markers.ts';
 import { resultIn, unexpected } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
@@ -43,22 +45,30 @@ export class PageStore {
     return groupOfKey(this.#context.core.layout ?? (await this.#context.ready(this.#options)), key);
   }
 
-  async *scanIn(group: GroupId, range: KeyRange): AsyncGenerator<Scanned, void, undefined> {
+  async *scanIn(address: GroupAddress, range: KeyRange): AsyncGenerator<Scanned, void, undefined> {
     const { ask } = await sourceOf(this.#context, this.#options);
-    yield* scanGroups([{ group, splits: 0 }], ask, { range, reverse: false, limit: Infinity }, 'values');
+    yield* scanGroups([address], ask, { range, reverse: false, limit: Infinity }, 'values');
+  }
+
+  /** The entries under a prefix that contains a whole routing tag, and so lies in one group. */
+  async *scanTagged(prefix: Uint8Array): AsyncGenerator<Scanned, void, undefined> {
+    const layout = this.#context.core.layout ?? (await this.#context.ready(this.#options));
+    yield* this.scanIn(addressOfKey(layout, prefix), keysWith(prefix));
   }
 
   /** The attachments of a collection. The head comes first, also if it is retained. */
-  async *pagesOf(id: string): AsyncGenerator<Scanned, void, undefined> {
-    const head = keyOfId('attachment', id);
-    yield* this.scanIn(await this.groupOf(head), keysWith(head));
+  pagesOf(id: string): AsyncGenerator<Scanned, void, undefined> {
+    return this.scanTagged(keyOfId('attachment', id));
   }
 
-  async isRestoring(group: GroupId): Promise<boolean> {
-    const markers = new RestoreMarkers([group], async (command) =>
-      resultIn((await this.#context.submit(command, this.#options, undefined, { group, splits: 0 })).reply),
-    );
-    return (await markers.read()).size > 0;
+  async isRestoring(address: GroupAddress): Promise<boolean> {
+    const isMarked = async (heir: GroupAddress): Promise<boolean> => {
+      const markers = new RestoreMarkers([heir.group], async (command) =>
+        resultIn((await this.#context.submit(command, this.#options, undefined, heir)).reply),
+      );
+      return (await markers.read()).size > 0;
+    };
+    return (await inHeirs(address, isMarked)).includes(true);
   }
 
   /**

@@ -98,6 +98,8 @@ interface Attempt {
   readonly plan: Plan;
   readonly reader: Reader;
   readonly isAtQuota: boolean;
+  /** The number of partitions when the attempt began. */
+  readonly partitions: number | undefined;
   /** What the attempt has tried to commit. */
   changes: readonly Change[];
 }
@@ -108,7 +110,15 @@ export async function makeAttempt(transaction: Transaction, plan: Plan): Promise
   const { isAtQuota } = host.store;
   const { steps, deadlineMs } = plan;
   const reader = readerFor(transaction, plan);
-  const attempt: Attempt = { host, claims, plan, reader, isAtQuota, changes: [] };
+  const attempt: Attempt = {
+    host,
+    claims,
+    plan,
+    reader,
+    isAtQuota,
+    partitions: cluster.shape?.partitions,
+    changes: [],
+  };
   claims.prolongWhile(() => hasManyKeys(attempt));
   try {
     await readNamedKeys(attempt);
@@ -210,7 +220,11 @@ async function outcomeOfError(attempt: Attempt, cause: unknown): Promise<Outcome
   const hasReadTooLong = cause.code === 'busy' && changes.length === 0 && performance.now() > plan.deadlineMs;
   if (hasReadTooLong && hasManyKeys(attempt) && !isLarge) return OVERSIZED;
   if (isForbidden(cause) && reader.hasLink) return { type: 'forbidden-link', cause, keys: reader.keys };
-  if (isOverQuota(cause)) return { type: 'over-quota', cause, wasAtQuota: isAtQuota };
+  if (isOverQuota(cause)) {
+    // After a split, the commit may have reached partitions for which it had no slack check.
+    const hasSplit = host.store.services.cluster.shape?.partitions !== attempt.partitions;
+    return { type: 'over-quota', cause, wasAtQuota: isAtQuota && !hasSplit };
+  }
   if (!isTooLarge(cause)) return { type: 'failed', cause };
   // Not every such refusal is validated, and a deposed leader may have had larger values.
   if (await reader.wasDeposed()) return { type: 'revised', steps: plan.steps };

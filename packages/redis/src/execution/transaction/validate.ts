@@ -72,7 +72,9 @@ async function readAgain(
   ]);
   keys.forEach((key, at) => {
     const read = before[at];
-    if (isDirect(read) && confirmed.has(read.group)) add(key, directReads.read(read.key));
+    const again = isDirect(read) ? directReads.read(read.key) : undefined;
+    // A split may have moved the key since its first read, so the group of the second one counts.
+    if (again !== undefined && confirmed.has(again.group)) add(key, again);
   });
   await readOrdinarily(keys.filter((key) => !reads.has(key)));
   return keys.map((key) => reads.get(key) as RecordRead);

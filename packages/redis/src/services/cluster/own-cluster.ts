@@ -8,8 +8,15 @@ import type { Client } from '@kvorum/client';
 import { askThrough, StatusCollector } from '@kvorum/client/internal';
 import type { Address, GroupId, Layout, NodeId, NodeLayout, Version } from '@kvorum/common';
 import { clusterVersionOf, KvorumError } from '@kvorum/common';
-import type { HistoryLimits, KeyScope, NodeStatus, QuotaStatus, Unchecked } from '@kvorum/common/internal';
-import { dataGroups, filledShareOf, QUOTA_WARNING_SHARE } from '@kvorum/common/internal';
+import type {
+  GroupAddress,
+  HistoryLimits,
+  KeyScope,
+  NodeStatus,
+  QuotaStatus,
+  Unchecked,
+} from '@kvorum/common/internal';
+import { dataGroups, filledShareOf, QUOTA_WARNING_SHARE, splitsOf } from '@kvorum/common/internal';
 import type { LayoutSummary } from '../../data/draft-host.ts';
 import { UNANNOUNCED_STEPS_MAX } from '../../limits.ts';
 
@@ -94,6 +101,16 @@ export class OwnCluster {
   get groups(): readonly GroupId[] {
     const layout = this.#node.layout();
     return layout === undefined ? [] : dataGroups(layout);
+  }
+
+  get splits(): number {
+    const layout = this.#node.layout();
+    return layout === undefined ? 0 : splitsOf(layout);
+  }
+
+  /** The group with the keys that it has now. A scan of the address covers them also after a split. */
+  addressOf(group: GroupId): GroupAddress {
+    return { group, splits: this.splits };
   }
 
   get earlierMembers(): readonly NodeLayout[] {

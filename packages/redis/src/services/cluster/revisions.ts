@@ -7,7 +7,7 @@
 import type { GroupId, NodeLayout, Version } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
 import type { GroupStatus, HistoryLimits, KeyScope, Unchecked } from '@kvorum/common/internal';
-import { fieldsOf } from '@kvorum/common/internal';
+import { countsOf, fieldsOf, lineageOf } from '@kvorum/common/internal';
 import type { OwnCluster } from './own-cluster.ts';
 
 /** For each scope, a revision after which none of its keys has changed. */
@@ -32,8 +32,20 @@ export class Revisions {
     return changed;
   }
 
+  /** The history of a partition continues in its ancestors, so the widest of their limits apply. */
   historyLimitsOf(group: GroupId): HistoryLimits | undefined {
-    return this.#cluster.localHistoryLimitsOf(group) ?? this.#reportedLimits.get(group);
+    const { layout } = this.#cluster;
+    let limits = this.#ownLimitsOf(group);
+    for (const ancestor of layout === undefined ? [] : lineageOf(countsOf(layout), group)) {
+      const former = this.#ownLimitsOf(ancestor);
+      if (limits === undefined || former === undefined) return undefined;
+      limits = {
+        ...limits,
+        bytes: Math.max(limits.bytes, former.bytes),
+        sinceMs: Math.min(limits.sinceMs, former.sinceMs),
+      };
+    }
+    return limits;
   }
 
   /** Learns the revisions that this node lacks, from reports younger than `ageMsMax`. */
@@ -54,6 +66,10 @@ export class Revisions {
       for (const replica of current) this.#learn(replica);
       missing = missing.filter(({ id }) => !current.some(({ group }) => group === id));
     }
+  }
+
+  #ownLimitsOf(group: GroupId): HistoryLimits | undefined {
+    return this.#cluster.localHistoryLimitsOf(group) ?? this.#reportedLimits.get(group);
   }
 
   #learn(replica: Unchecked<GroupStatus>): void {

@@ -13,6 +13,7 @@ import type { Client } from '@kvorum/client';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { keysWith } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import { attachmentIdOf, hiddenKinds, RETENTION_RECORDS, retentionKeyOf } from '@kvorum/common/internal';
 import { parseItems } from '../../data/items.ts';
 import { headKeyOf, ownerKeyOf } from '../../data/pages.ts';
@@ -47,10 +48,11 @@ export class OwnerlessPages implements CandidateSource {
 
   async *candidatesIn(group: GroupId): AsyncGenerator<Candidate> {
     const { client } = this.#cluster;
-    const hasRecord = recordFinder(client, group, RECORDS);
-    const isRetained = recordFinder(client, group, RETENTION_RECORDS);
+    const address = this.#cluster.addressOf(group);
+    const hasRecord = recordFinder(client, address, RECORDS);
+    const isRetained = recordFinder(client, address, RETENTION_RECORDS);
     const found = new Set<string>();
-    for await (const id of storedIds(client, group)) {
+    for await (const id of storedIds(client, address)) {
       if (VALID_ID.test(id) && ((await hasRecord(id)) || (await isRetained(id)))) {
         yield { id, settle: () => 'in-use' };
         continue;
@@ -65,8 +67,8 @@ export class OwnerlessPages implements CandidateSource {
 }
 
 /** Returns a test of whether an id has a record in the range. The ids must ascend, because one scan serves all. */
-function recordFinder(client: Client, group: GroupId, range: KeyRange): (id: string) => Promise<boolean> {
-  const records = transactionPartsOf(client).scanIn(group, range, 'keys');
+function recordFinder(client: Client, address: GroupAddress, range: KeyRange): (id: string) => Promise<boolean> {
+  const records = transactionPartsOf(client).scanIn(address, range, 'keys');
   let current = '';
   return async (id) => {
     const wanted = fromBytes(range.start) + id;
@@ -79,12 +81,12 @@ function recordFinder(client: Client, group: GroupId, range: KeyRange): (id: str
   };
 }
 
-async function* storedIds(client: Client, group: GroupId): AsyncGenerator<string, void, undefined> {
+async function* storedIds(client: Client, address: GroupAddress): AsyncGenerator<string, void, undefined> {
   const { start, end } = keysWith(toBytes(hiddenKinds.attachment));
   let [last, pages] = ['', 0];
   for (let from: Uint8Array | undefined = start; from !== undefined;) {
     const range: KeyRange = { start: from, end };
-    const keys = transactionPartsOf(client).scanIn(group, range, 'keys');
+    const keys = transactionPartsOf(client).scanIn(address, range, 'keys');
     from = undefined;
     for await (const { key } of keys) {
       const id = attachmentIdOf(key);

@@ -6,11 +6,11 @@
  *    changed.
  * 2. A partition is due if one of its hidden keys has changed, such as a page, an owner record or a note. It is also
  *    due if any key of a dependency has changed, its last visit left work, or the source finds it overdue. A rare
- *    full pass makes all due.
+ *    full pass makes all due, and so does a split.
  * 3. Each partition pauses between its own visits, so one that is unavailable delays no other.
  * 4. Nothing is freed during a restore, which may write pages before their key.
  *
- * State: the revisions seen, the due partitions, the last visit of each, and the candidates that are being settled.
+ * State: the revisions and splits seen, the due partitions, the last visit of each, and the candidates that are being settled.
  */
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Version } from '@kvorum/common';
@@ -70,6 +70,7 @@ export class PageCollector {
   readonly #running = new Map<string, Promise<void>>();
   readonly #startMs = performance.now();
   #fullPassMs = performance.now() + FULL_PASS_MS;
+  #splits = 0;
 
   constructor(source: CandidateSource, dependencies: Dependencies) {
     this.#source = source;
@@ -111,7 +112,8 @@ export class PageCollector {
 
   #markDue(): void {
     const { cluster } = this.#dependencies;
-    if (performance.now() >= this.#fullPassMs) {
+    if (performance.now() >= this.#fullPassMs || cluster.splits !== this.#splits) {
+      this.#splits = cluster.splits;
       this.#fullPassMs = performance.now() + FULL_PASS_MS;
       for (const group of cluster.groups) this.#due.add(group);
     }
@@ -163,12 +165,13 @@ export class PageCollector {
   }
 
   #newRestoreCheck(group: GroupId): RestoreCheck {
+    const { cluster } = this.#dependencies;
     let answer: Promise<boolean> | undefined;
     let askedMs = 0;
     return () => {
       if (answer === undefined || performance.now() - askedMs >= RESTORE_CHECK_MS) {
         askedMs = performance.now();
-        answer = transactionPartsOf(this.#dependencies.cluster.client).isRestoring(group);
+        answer = transactionPartsOf(cluster.client).isRestoring(cluster.addressOf(group));
       }
       return answer;
     };

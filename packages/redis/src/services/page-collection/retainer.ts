@@ -9,7 +9,7 @@
  */
 import { storedValueOf, transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Versioned } from '@kvorum/common';
-import { NO_EXPIRY } from '@kvorum/common';
+import { groupOfKey, NO_EXPIRY } from '@kvorum/common';
 import type { HistoryReach, KeyVersion } from '@kvorum/common/internal';
 import { encodeRetention, isHidden, keyOfId, linkOf, retainedHeadKeyOf, retentionKeyOf } from '@kvorum/common/internal';
 import { parseItems } from '../../data/items.ts';
@@ -42,7 +42,7 @@ export class Retainer {
     if (limits === undefined) return 'later';
     if (limits.bytes === 0) return undefined;
     const parts = transactionPartsOf(client);
-    this.#reach ??= parts.historyReach(this.#group);
+    this.#reach ??= parts.historyReach(this.#cluster.addressOf(this.#group));
     const reach = await this.#reach;
     if (!isRecorded(reach, owner) || (await this.#isPurgedElsewhere(id, owner))) return undefined;
 
@@ -82,7 +82,8 @@ export class Retainer {
    */
   async #isPurgedElsewhere(id: string, owner: Uint8Array): Promise<boolean> {
     const { client } = this.#cluster;
-    if ((await transactionPartsOf(client).pages.groupOf(owner)) === this.#group) return false;
+    const layout = client.layout ?? (await client.ready());
+    if (groupOfKey(layout, owner) === groupOfKey(layout, keyOfId('attachment', id))) return false;
     for await (const change of client.history({ key: owner })) {
       const values = [storedValueOf(change), change.previous && storedValueOf(change.previous)];
       if (values.some((link) => link !== undefined && linkOf(link) === id)) return false;

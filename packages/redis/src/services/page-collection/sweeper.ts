@@ -53,7 +53,7 @@ export class Sweeper implements CandidateSource {
     return Math.max(PAUSE_MS_MIN, PAUSE_MS_PER_COLLECTION * inUse) / (this.#cluster.hasFullQuota ? HURRY_FACTOR : 1);
   }
 
-  /** The partitions of the owners. A RENAME leaves the pages in the partition of the old name. */
+  /** The partitions of the owners. A RENAME or a split may leave the pages in another partition than their key. */
   dependenciesOf(group: GroupId): Iterable<GroupId> {
     return this.#swept.get(group)?.owners ?? [];
   }
@@ -61,11 +61,12 @@ export class Sweeper implements CandidateSource {
   async *candidatesIn(group: GroupId): AsyncGenerator<Candidate> {
     const { client } = this.#cluster;
     const parts = transactionPartsOf(client);
-    const layout = client.layout ?? (await client.ready());
+    const layout = this.#cluster.layout ?? (await client.ready());
+    const address = this.#cluster.addressOf(group);
     const last = this.#swept.get(group);
     const swept = { version: 0, owners: new Set<GroupId>() };
     const retainer = new Retainer(this.#cluster, this.#revisions, group);
-    for await (const { key, version, value = new Uint8Array() } of parts.scanIn(group, RECORDS, 'values')) {
+    for await (const { key, version, value = new Uint8Array() } of parts.scanIn(address, RECORDS, 'values')) {
       swept.version = Math.max(swept.version, version);
       const owner = groupOfKey(layout, value);
       swept.owners.add(owner);
@@ -76,7 +77,7 @@ export class Sweeper implements CandidateSource {
     }
     this.#swept.set(group, swept);
     if (group !== groupOfKey(layout, toBytes(hiddenKinds.event))) return;
-    for await (const { key } of parts.scanIn(group, MESSAGES, 'keys')) await client.delete(key);
+    for await (const { key } of parts.scanIn(address, MESSAGES, 'keys')) await client.delete(key);
   }
 
   async #settle(

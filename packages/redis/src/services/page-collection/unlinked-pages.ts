@@ -33,7 +33,8 @@ export class UnlinkedPages implements CandidateSource {
 
   async *candidatesIn(group: GroupId): AsyncGenerator<Candidate> {
     const retainer = new Retainer(this.#cluster, this.#revisions, group);
-    for await (const { key } of transactionPartsOf(this.#cluster.client).scanIn(group, NOTES, 'keys')) {
+    const address = this.#cluster.addressOf(group);
+    for await (const { key } of transactionPartsOf(this.#cluster.client).scanIn(address, NOTES, 'keys')) {
       const text = fromBytes(key);
       const unsettled = new Set<string>();
       for (let at = text.indexOf('}') + 1; at < text.length; at += ATTACHMENT_ID_BYTES)

@@ -8,6 +8,7 @@
  */
 import type { Credential, GroupId, GroupRequest, Served, Version } from '@kvorum/common';
 import { groupOfKey } from '@kvorum/common';
+import { splitsOf } from '@kvorum/common/internal';
 import type { DecisionLookUp, DirectAnswer } from '../replication/reads/direct-reader.ts';
 import type { AccessControl } from './access/access-control.ts';
 import type { HostedGroups } from './member/hosted-groups.ts';
@@ -37,14 +38,15 @@ export class DirectReads {
     this.#credential = credential;
   }
 
-  /** Returns undefined unless this node leads the key's partition and can answer at once. */
+  /** Returns undefined unless this node leads the key's partition, has made all its cuts, and can answer at once. */
   read(key: Uint8Array): DirectRead | undefined {
     const { groups } = this.#host.local;
     if (groups === undefined) return undefined;
     const group = groupOfKey(groups.layout, key);
     const replica = groups.replicas.get(group);
     if (replica?.serves !== true || replica.logState === undefined) return undefined;
-    const request: GroupRequest = { type: 'read', group, query: { type: 'get', key } };
+    const splits = splitsOf(groups.layout);
+    const request: GroupRequest = { type: 'read', group, splits, query: { type: 'get', key } };
     if (!this.#host.access.allows(this.#credential, { type: 'group', forward: false, request })) return undefined;
     if (groups.router.check(request) !== undefined) return undefined;
     // A commit record proves the commit, even at a follower of the intent's home.
@@ -64,9 +66,10 @@ export class DirectReads {
    */
   confirm({ key, group, served }: Pick<DirectRead, 'key' | 'group' | 'served'>, done: (leads: boolean) => void): void {
     const { groups } = this.#host.local;
-    if (groups === undefined) return done(false);
+    if (groups === undefined || groupOfKey(groups.layout, key) !== group) return done(false);
+    const splits = splitsOf(groups.layout);
     // This linearizable query reads no key, so it waits for no disk, intent or tick.
-    groups.router.submit({ type: 'read', group, query: { type: 'removals', key } }, false, {
+    groups.router.submit({ type: 'read', group, splits, query: { type: 'removals', key } }, false, {
       reply: (reply) => done(reply.type === 'removals' && reply.served.ballot === served.ballot),
     });
   }
