@@ -32,7 +32,7 @@ import {
   storedApplied,
   unseal,
 } from '@kvorum/server/core';
-import { decodeLog, isTallies, lookUpSealed } from '@kvorum/server/core/internal';
+import { decodeLog, isTallies, lookUpSealed, MemoryShadows } from '@kvorum/server/core/internal';
 import type { RandomStream } from './random-stream.ts';
 import type { Reader, ReadFault } from './slow-reads.ts';
 import { SlowReads } from './slow-reads.ts';
@@ -177,6 +177,7 @@ export class Disk {
   #records = new Map<string, Uint8Array>();
   #logs = new Map<GroupId, GroupLog>();
   #states = new Map<GroupId, Map<string, Uint8Array>>();
+  #shadows = new MemoryShadows();
   /** Caches each state's hash until the state changes. */
   readonly #stateHashes = new WeakMap<Map<string, Uint8Array>, string>();
   /** The number of WAL commits. */
@@ -220,9 +221,10 @@ export class Disk {
     return (this.#logs.has(group) && !this.hasTombstone(group)) || (this.#states.get(group)?.size ?? 0) > 0;
   }
 
-  /** The records of a group's applied state, with one character per byte. */
+  /** The records of a group's applied state and of its shadows, with one character per byte. */
   stateText(group: GroupId): string {
-    const values = [...(this.#states.get(group)?.values() ?? [])];
+    const states = [this.#states.get(group), ...this.#shadows.statesOf(group).values()];
+    const values = states.flatMap((state) => [...(state?.values() ?? [])]);
     return values.map((value) => Array.from(value, (byte) => String.fromCharCode(byte)).join('')).join('');
   }
 
@@ -287,6 +289,7 @@ export class Disk {
       this.#records.set(name, value);
     this.#commitCount = 0;
     this.#states = new Map();
+    this.#shadows = new MemoryShadows();
     this.#logs = new Map();
   }
 
@@ -342,6 +345,7 @@ export class Disk {
     this.#commitCount = other.#commitCount;
     this.#records = new Map(other.#records);
     this.#states = new Map([...other.#states].map(([group, state]) => [group, new Map(state)]));
+    this.#shadows = other.#shadows.copy();
     this.#logs = new Map();
     for (const [group, log] of other.#logs)
       this.#logs.set(group, { ...log, records: new Map(log.records), segments: new Map(log.segments) });
@@ -460,6 +464,7 @@ export class Disk {
           close: () => state.clear(),
         };
       },
+      shadowNote: (group) => this.#shadows.noteOf(group),
       install: (group) => this.#install(group, queue),
       commit: (mutations, done) => {
         const write = (torn: boolean): void => {
@@ -468,7 +473,7 @@ export class Disk {
             this.#applyState(mutation, torn && place === mutations.length - 1);
           }
         };
-        queue.add({ what: 'state commit', delayUs: this.#commitUs(), write, tears: true, done });
+        queue.add({ what: nameOfCommit(mutations), delayUs: this.#commitUs(), write, tears: true, done });
       },
     };
   }
@@ -566,6 +571,7 @@ export class Disk {
     }
     const written = state.get(last);
     if (torn && written !== undefined) state.set(last, this.#tear(written));
+    for (const [heir, shadow] of this.#shadows.change(mutation.group, mutation.shadows)) this.#states.set(heir, shadow);
   }
 
   #install(group: GroupId, queue: CommitQueue): StateInstall {
@@ -582,7 +588,10 @@ export class Disk {
         queue.add({ what: 'snapshot part', delayUs: this.#commitUs(), write, tears: false, done });
       },
       finish: (done) => {
-        const write = (): void => void this.#states.set(group, staged);
+        const write = (): void => {
+          this.#states.set(group, staged);
+          this.#shadows.drop(group);
+        };
         queue.add({ what: 'snapshot end', delayUs: this.#commitUs(), write, tears: false, done });
       },
       // An abort cancels nothing that is already queued, not even `finish`.
@@ -594,6 +603,11 @@ export class Disk {
   #tear(record: Uint8Array): Uint8Array {
     return record.slice(0, this.#random.int(0, record.length - 1));
   }
+}
+
+function nameOfCommit(mutations: readonly StateMutation[]): string {
+  if (mutations.some(({ shadows }) => shadows?.type === 'promote')) return 'cut commit';
+  return mutations.some(({ shadows }) => shadows !== undefined) ? 'shadow commit' : 'state commit';
 }
 
 /** Removes the segments that end below the index: those whose successor starts at or below it. */

@@ -6,5 +6,6 @@ export { isReadOnDemand, isTallies } from './state/side-records.ts';
 export { COLD } from './storage/cold-read.ts';
 export type { DiskSpace, Prefetch } from './storage/storage-ports.ts';
 export { lookUpSealed } from './storage/look-up.ts';
+export { MemoryShadows, writeAll } from './storage/memory-shadows.ts';
 export { decodeLog } from './storage/log-record.ts';
 export { FORGET_ROUNDS } from './features/transactions/finisher.ts';

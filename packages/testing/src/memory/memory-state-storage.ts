@@ -2,7 +2,7 @@
  * An AppliedStateStorage in memory.
  */
 import type { GroupId, KeyRange } from '@kvorum/common';
-import { bytesToMapKey, copyBytes, mapKeyToBytes } from '@kvorum/common';
+import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import type {
   AppliedStateStorage,
   PinnedState,
@@ -11,11 +11,13 @@ import type {
   StateRecord,
   StateSnapshot,
 } from '@kvorum/server/core';
+import { MemoryShadows, writeAll } from '@kvorum/server/core/internal';
 import { Commits } from './commits.ts';
 
 export class MemoryStateStorage implements AppliedStateStorage {
   readonly commits = new Commits();
   readonly #states = new Map<GroupId, Map<string, Uint8Array>>();
+  readonly #shadows = new MemoryShadows();
   /** Snapshots that were not closed. */
   openViews = 0;
   /** Installs that were given up. */
@@ -56,6 +58,11 @@ export class MemoryStateStorage implements AppliedStateStorage {
     return { get: copy.get.bind(copy), snapshot: copy.snapshot.bind(copy), close: () => void (this.openViews -= 1) };
   }
 
+  /** @internal */
+  shadowNote(group: GroupId): Uint8Array | undefined {
+    return this.#shadows.noteOf(group);
+  }
+
   install(group: GroupId): StateInstall {
     const staged = new Map<string, Uint8Array>();
     return {
@@ -67,6 +74,7 @@ export class MemoryStateStorage implements AppliedStateStorage {
       finish: (done) =>
         this.commits.add(() => {
           this.#states.set(group, staged);
+          this.#shadows.drop(group);
           done();
         }),
       abort: () => {
@@ -77,7 +85,10 @@ export class MemoryStateStorage implements AppliedStateStorage {
 
   commit(mutations: readonly StateMutation[], done: () => void): void {
     this.commits.add(() => {
-      for (const { group, records } of mutations) this.write(group, records);
+      for (const { group, records, shadows } of mutations) {
+        this.write(group, records);
+        for (const [heir, state] of this.#shadows.change(group, shadows)) this.#states.set(heir, state);
+      }
       done();
     });
   }
@@ -97,11 +108,4 @@ export class MemoryStateStorage implements AppliedStateStorage {
 
 function inKeyOrder(state: [string, Uint8Array][]): StateRecord[] {
   return state.sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, value]) => ({ key: mapKeyToBytes(name), value }));
-}
-
-function writeAll(state: Map<string, Uint8Array>, records: Iterable<StateRecord>): void {
-  for (const { key, value } of records) {
-    if (value === undefined) state.delete(bytesToMapKey(key));
-    else state.set(bytesToMapKey(key), copyBytes(value));
-  }
 }

@@ -18,13 +18,15 @@ import type {
   StateRecord,
   StateSnapshot,
 } from '../../core/index.ts';
-import { compareKey, decodeLogHead, encodeLogHead, readSealed, seal, unseal } from '../../core/index.ts';
+import { compareKey, decodeLogHead, encodeLogHead, readSealed, seal, spansOf, unseal } from '../../core/index.ts';
 import { lookUpSealed } from '../../core/storage/look-up.ts';
 import { CommitQueue } from './commit-queue.ts';
 import type { DiskReads } from './disk-reads.ts';
 import type { DiskRoom } from './disk-room.ts';
-import type { Generation, Generations } from './generations.ts';
-import { DATA, FIRST_GENERATION, GENERATION, ID, isOfFormerGeneration } from './generations.ts';
+import type { Edit } from './generation-table.ts';
+import { GenerationTable } from './generation-table.ts';
+import type { Generations } from './generations.ts';
+import { DATA, dataKey, ID, isOfFormerGeneration } from './generations.ts';
 import { LsmTree } from './lsm-tree/lsm-tree.ts';
 import type { ReclaimerHost } from './lsm-tree/reclaimer.ts';
 import { RECLAIM_INTERVAL_MS, Reclaimer } from './lsm-tree/reclaimer.ts';
@@ -32,6 +34,7 @@ import { allKeys } from './lsm-tree/sorted-table.ts';
 import type { ScrubSteps } from './scrub/scrub-parts.ts';
 import { scrubTree } from './scrub/scrub-parts.ts';
 import { openFiles, viewFiles } from './storage-files.ts';
+import type { RecordRun } from './tree-thread/staging.ts';
 import type { Tree } from './tree-thread/threaded-tree.ts';
 import { ThreadedTree } from './tree-thread/threaded-tree.ts';
 
@@ -104,8 +107,8 @@ export async function openState(
   directory: string,
   options: DatabaseOptions,
 ): Promise<OwnState & StateUpkeep & SalvageableState> {
-  const generations: Generations = new Map();
-  const open = (): Promise<Database> => openDatabase(path.join(directory, 'state'), options, generations);
+  const generations = new GenerationTable();
+  const open = (): Promise<Database> => openDatabase(path.join(directory, 'state'), options, generations.live);
   return new TreeStateStorage(await open(), generations, open, options.reads);
 }
 
@@ -122,7 +125,7 @@ export interface StateUpkeep {
   readonly isBacklogged: boolean;
   /** Drops garbage if the volume is filling up. */
   relieve(): Promise<void>;
-  /** Estimates the live data of each group from a sample. Rejects with CorruptRecord. */
+  /** Estimates the live data of each group from a sample, without shadows. Rejects with CorruptRecord. */
   estimateSizes(): Promise<ReadonlyMap<GroupId, number>>;
   /** Closes the tree. Until `reopen`, commits complete without being written, including one that waits for space. */
   abandon(): Promise<void>;
@@ -282,29 +285,23 @@ function groupRecordKey(group: GroupId, key: Uint8Array): Uint8Array {
 
 // ---- state ----
 
-const GENERATION_FORMAT = 1;
 const ID_FORMAT = 1;
 const idKey = Uint8Array.of(ID);
 
 class TreeStateStorage implements OwnState, StateUpkeep, SalvageableState {
   #database: Database;
-  readonly #generations: Generations;
+  readonly #generations: GenerationTable;
   readonly #open: () => Promise<Database>;
   readonly #reads: DiskReads | undefined;
   readonly prefetch?: DiskReads['prefetch'];
 
-  constructor(database: Database, generations: Generations, open: () => Promise<Database>, reads?: DiskReads) {
+  constructor(database: Database, generations: GenerationTable, open: () => Promise<Database>, reads?: DiskReads) {
     this.#reads = reads;
     if (reads !== undefined) this.prefetch = (onLoaded, isUrgent) => reads.prefetch(onLoaded, isUrgent);
     this.#database = database;
     this.#generations = generations;
     this.#open = open;
-    const snapshot = database.tree.snapshot(keysWith(Uint8Array.of(GENERATION)), false);
-    for (const { key, value = empty } of snapshot.next(Infinity)) {
-      const group = new Reader(key, 1).uint();
-      generations.set(group, readGeneration(value, group));
-    }
-    snapshot.close();
+    generations.load(database.tree);
   }
 
   get bytes(): number {
@@ -356,7 +353,9 @@ class TreeStateStorage implements OwnState, StateUpkeep, SalvageableState {
     const sizes = new Map<GroupId, number>();
     await this.#database.tree.estimateGarbage(({ bytes, start }, representedBytes) => {
       if (bytes[start] !== DATA) return;
-      const group = new Reader(bytes, start + 1).uint();
+      const reader = new Reader(bytes, start + 1);
+      const group = reader.uint();
+      if (this.#generations.isShadow(group, reader.uint())) return;
       sizes.set(group, (sizes.get(group) ?? 0) + representedBytes);
     });
     return sizes;
@@ -392,17 +391,17 @@ class TreeStateStorage implements OwnState, StateUpkeep, SalvageableState {
   }
 
   get(group: GroupId, key: Uint8Array): Uint8Array | undefined {
-    return this.#database.tree.get(dataKey(group, this.#generation(group).current, key));
+    return this.#database.tree.get(dataKey(group, this.#generations.currentOf(group), key));
   }
 
   snapshot(group: GroupId, range: KeyRange = allKeys, reverse = false): StateSnapshot {
-    return snapshotOf(this.#database.tree, group, this.#generation(group).current, range, reverse);
+    return snapshotOf(this.#database.tree, group, this.#generations.currentOf(group), range, reverse);
   }
 
   *survivingKeys(group: GroupId, range: KeyRange, onLost: (range: KeyRange) => void): Iterable<Uint8Array> {
     const { tree } = this.#database;
     if (!(tree instanceof LsmTree)) throw new Error('the state is open for writing');
-    const { current } = this.#generation(group);
+    const current = this.#generations.currentOf(group);
     const prefix = dataKey(group, current, empty);
     const inGroup = (key: Uint8Array): Uint8Array | undefined =>
       compareKey(prefix, key.subarray(0, prefix.length)) === 0 ? key.subarray(prefix.length) : undefined;
@@ -416,7 +415,7 @@ class TreeStateStorage implements OwnState, StateUpkeep, SalvageableState {
 
   pin(group: GroupId): PinnedState {
     const tree = this.#database.tree.pin();
-    const { current } = this.#generation(group);
+    const current = this.#generations.currentOf(group);
     return {
       get: (_, key) => tree.get(dataKey(group, current, key)),
       snapshot: (_, range = allKeys, reverse = false) => snapshotOf(tree, group, current, range, reverse),
@@ -429,17 +428,38 @@ class TreeStateStorage implements OwnState, StateUpkeep, SalvageableState {
     const { tree, commits, reclaimer } = this.#database;
     if (!(tree instanceof ThreadedTree)) throw new Error('the state is open for reading only');
     const onTombstone = (bytes: number): void => reclaimer.onTombstone(bytes);
-    const prefixOf = (group: GroupId): Uint8Array => dataKey(group, this.#generation(group).current, empty);
-    const runs = mutations
-      .map(({ group, records }) => ({ prefix: prefixOf(group), records, onTombstone }))
-      .sort((a, b) => compareKey(a.prefix, b.prefix));
-    commits.addAlone(() => tree.commitInOrder(runs), done);
+    const runs: (RecordRun & { readonly prefix: Uint8Array })[] = [];
+    const edit: Edit = { records: new Map(), effects: [] };
+    for (const { group, records, shadows } of mutations) {
+      runs.push({ prefix: dataKey(group, this.#generations.currentOf(group), empty), records, onTombstone });
+      const generations = this.#generations.changeShadows(group, shadows, edit);
+      for (const [heir, own] of shadows?.records ?? [])
+        runs.push({ prefix: dataKey(heir, generations.get(heir) as number, empty), records: own, onTombstone });
+    }
+    for (const { key, value } of edit.records.values())
+      runs.push({ prefix: key, records: spansOf([{ key: empty, value }]) });
+    runs.sort((a, b) => compareKey(a.prefix, b.prefix));
+    commits.addAlone(
+      () => tree.commitInOrder(runs),
+      () => this.#onCommitted(edit, done),
+    );
+  }
+
+  #onCommitted({ effects }: Edit, done: () => void): void {
+    const { obsoleted } = this.#generations;
+    for (const effect of effects) effect();
+    if (this.#generations.obsoleted > obsoleted) this.#database.reclaimer.onObsolete();
+    done();
+  }
+
+  shadowNote(group: GroupId): Uint8Array | undefined {
+    return this.#generations.noteOf(group);
   }
 
   lookUp(group: GroupId, keys: Uint8Array, bytesMax: number, done: (found: Uint8Array) => void): void {
     const { tree, commits } = this.#database;
     if (!(tree instanceof ThreadedTree)) throw new Error('the state is open for reading only');
-    const prefix = dataKey(group, this.#generation(group).current, empty);
+    const prefix = dataKey(group, this.#generations.currentOf(group), empty);
     let found: Uint8Array | undefined;
     const read = async (): Promise<void> => void (found = await tree.lookUp(prefix, keys, bytesMax));
     // An abandoned tree counts as empty.
@@ -447,41 +467,31 @@ class TreeStateStorage implements OwnState, StateUpkeep, SalvageableState {
   }
 
   install(group: GroupId): StateInstall {
-    const { current, latest } = this.#generation(group);
-    const generation = latest + 1;
-    const prefix = dataKey(group, generation, empty);
-    const mark = (next: Generation): StateRecord => ({ key: generationKey(group), value: encodeGeneration(next) });
-    const begun = { current, latest: generation, isInstalling: true };
+    const generations = this.#generations;
+    let begun: number | undefined;
     let phase: 'open' | 'finishing' | 'aborted' = 'open';
     // Compaction drops the records of an aborted install, so from then on it writes nothing and never takes effect.
     return {
       add: (records, done) => {
         if (phase === 'aborted') return this.#database.commits.add([], done);
-        this.#generations.set(group, begun);
-        const own = records.map(({ key, value }) => ({ key: new Writer().raw(prefix).raw(key).finish(), value }));
-        this.#database.commits.add([mark(begun), ...own], done);
+        const generation = (begun ??= generations.begin(group));
+        const own = records.map(({ key, value }) => ({ key: dataKey(group, generation, key), value }));
+        this.#database.commits.add([generations.recordOf(group), ...own], done);
       },
       finish: (done) => {
         if (phase === 'aborted') return this.#database.commits.add([], done);
         phase = 'finishing';
-        const finished = { current: generation, latest: generation };
-        this.#database.commits.add([mark(finished)], () => {
-          this.#generations.set(group, finished);
-          this.#database.reclaimer.onObsolete();
-          done();
-        });
+        const edit: Edit = { records: new Map(), effects: [] };
+        generations.makeCurrent(group, begun ?? generations.begin(group), edit);
+        this.#database.commits.add([...edit.records.values()], () => this.#onCommitted(edit, done));
       },
       abort: () => {
         if (phase !== 'open') return;
         phase = 'aborted';
-        if (this.#generation(group) === begun) this.#generations.set(group, { ...begun, isInstalling: false });
+        if (begun !== undefined) generations.release(group, begun);
         this.#database.reclaimer.onObsolete();
       },
     };
-  }
-
-  #generation(group: GroupId): Generation {
-    return this.#generations.get(group) ?? FIRST_GENERATION;
   }
 }
 
@@ -503,23 +513,4 @@ function snapshotOf(
       snapshot.next(maxBytes, budget).map(({ key, value }) => ({ key: key.subarray(prefix.length), value })),
     close: () => snapshot.close(),
   };
-}
-
-function generationKey(group: GroupId): Uint8Array {
-  return new Writer().u8(GENERATION).uint(group).finish();
-}
-
-function dataKey(group: GroupId, generation: number, key: Uint8Array): Uint8Array {
-  return new Writer().u8(DATA).uint(group).uint(generation).raw(key).finish();
-}
-
-function encodeGeneration({ current, latest }: Generation): Uint8Array {
-  return seal(GENERATION_FORMAT, (writer) => writer.uint(current).uint(latest));
-}
-
-function readGeneration(record: Uint8Array, group: GroupId): Generation {
-  return readSealed(record, `the state of group ${group}`, GENERATION_FORMAT, (reader) => ({
-    current: reader.uint(),
-    latest: reader.uint(),
-  }));
 }

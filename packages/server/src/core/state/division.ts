@@ -3,6 +3,7 @@ import type { GroupId, Routing } from '@kvorum/common';
 import { groupOfHash, keyHash } from '@kvorum/common';
 import type { Counts } from '@kvorum/common/internal';
 import { heirsOf } from '@kvorum/common/internal';
+import type { Flush, StateRecord } from '../storage/record-span.ts';
 
 /** One of the groups that a cut starts. */
 export interface Heir {
@@ -10,6 +11,18 @@ export interface Heir {
   readonly division: Division;
   /** The numbers of the records in the heir's shadow, by `tallyOf` (record-fates.ts). An absent tally is 0. */
   readonly tallies: ReadonlyMap<string, number>;
+}
+
+/** The flush of a state whose last entry is a cut. Its commit makes the shadows the states of the heirs. */
+export interface CutFlush extends Flush {
+  readonly cut: {
+    /** The records that complete an heir's shadow, in any order. They replace records with the same keys. */
+    recordsOf(heir: Heir): Iterable<StateRecord>;
+  };
+}
+
+export function isCutFlush(flush: Flush): flush is CutFlush {
+  return (flush as Partial<CutFlush>).cut !== undefined;
 }
 
 export class Division {

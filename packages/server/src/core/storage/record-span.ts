@@ -1,3 +1,4 @@
+import type { GroupId } from '@kvorum/common';
 import { compareKey } from './key-order.ts';
 
 export interface StateRecord {
@@ -59,6 +60,18 @@ export function spansOf(records: Iterable<StateRecord>): Iterable<RecordSpan> {
 }
 
 /**
+ * A commit's change to the _shadows_ of a group: the future states of the heirs of its split, which survive restarts
+ * and cannot be read. `begin` replaces the group's shadows with new ones, `extend` writes to them, and `promote` makes
+ * them the states of the heirs that it names, and drops the others. The last two need a group that has shadows.
+ *
+ * @internal
+ */
+export type ShadowChange = {
+  /** The records to write, by heir, as in `StateMutation`. */
+  readonly records: ReadonlyMap<GroupId, Iterable<RecordSpan>>;
+} & ({ readonly type: 'begin' | 'extend'; readonly note: Uint8Array } | { readonly type: 'promote' });
+
+/**
  * A storage operation that a flush asks for. A lookup is answered as `lookUpIn` does. A read is repeated until it is
  * not cold. A write is on disk before the next step.
  *
@@ -67,7 +80,7 @@ export function spansOf(records: Iterable<StateRecord>): Iterable<RecordSpan> {
 export type FlushStep =
   | { readonly type: 'look-up'; readonly keys: Uint8Array }
   | { readonly type: 'read'; readonly read: () => void }
-  | { readonly type: 'write'; readonly records: Iterable<RecordSpan> };
+  | { readonly type: 'write'; readonly records: Iterable<RecordSpan>; readonly shadows?: ShadowChange };
 
 /** @internal */
 export type FlushSteps<Result = void> = Generator<FlushStep, Result, Uint8Array | undefined>;

@@ -9,7 +9,7 @@
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { DecodeError } from '@kvorum/common';
 import type { Entry } from '@kvorum/consensus';
-import type { RecordSpan, StateRecord } from './record-span.ts';
+import type { RecordSpan, ShadowChange, StateRecord } from './record-span.ts';
 
 export type { StateRecord };
 
@@ -76,6 +76,8 @@ export interface StateMutation {
    * full disk.
    */
   readonly records: Iterable<RecordSpan>;
+  /** What happens to the group's shadows. Without it they are dropped, so they never miss a write. @internal */
+  readonly shadows?: ShadowChange | undefined;
 }
 
 /** A consistent view of records of one group, unaffected by later commits. */
@@ -145,6 +147,13 @@ export interface AppliedStateStorage {
   snapshot(group: GroupId, range?: KeyRange, reverse?: boolean): StateSnapshot;
   /** Pins the group's current state, and writes nothing. A storage without it offers no cluster snapshots. @internal */
   pin?(group: GroupId): PinnedState;
+  /**
+   * The note of the group's shadows, without a read of the disk; undefined if it has none. A finished install drops a
+   * group's shadows. A storage without this method has no shadows, so its node cannot split. @internal
+   */
+  shadowNote?(group: GroupId): Uint8Array | undefined;
+  /** The size of all files, including garbage and shadows. @internal */
+  readonly bytes?: number;
   install(group: GroupId): StateInstall;
   /** `done` is called once everything is on disk. Reads see the batch then, not before. */
   commit(mutations: readonly StateMutation[], done: () => void): void;

@@ -51,6 +51,7 @@ function inOrder(parts: MemberParts): readonly MemberPart[] {
 
     parts.sender,
     parts.receiver,
+    parts.shadows,
     parts.readScheduler,
     parts.exports,
     parts.snapshots,

@@ -30,7 +30,7 @@ export function runFlushSteps(host: StepHost, group: GroupId, steps: FlushSteps,
       const prefetcher = new Prefetcher(storage, read, true);
       read();
     } else if (step.type === 'write') {
-      const mutation = { group, records: step.records };
+      const mutation = { group, records: step.records, shadows: step.shadows };
       storage.commit([mutation], () => {
         if (host.mayGoOn()) host.onWritten(mutation);
         next();

@@ -12,10 +12,12 @@
  * 3. when its stored state predates its configuration, or a caller of `flushAll` waits for it.
  *
  * State: the due groups, and the one transaction in flight, which takes due groups up to a total cost of `flushBytes`.
+ * Invariant: the steps of `runBetweenFlushes` never overlap a flush.
  */
 import type { CancelTimer, Clock, GroupId, Histogram, NodeId, Settings, Version } from '@kvorum/common';
-import type { Flush } from '../../storage/record-span.ts';
+import type { Flush, FlushSteps, ShadowChange } from '../../storage/record-span.ts';
 import type { AppliedStateStorage, StateMutation } from '../../storage/storage-ports.ts';
+import type { StepHost } from './flush-steps.ts';
 import { runFlushSteps } from './flush-steps.ts';
 import type { GroupReplica } from '../group-replica.ts';
 
@@ -26,6 +28,13 @@ export interface FlusherHost {
   retainFrom(group: GroupId): number;
   /** The group's records are on disk. Its replica is told afterwards, and may then reuse their memory. */
   onWritten(mutation: StateMutation): void;
+  /** Extends a flush that has just started to the group's shadows, if it has any. */
+  mirror?(replica: GroupReplica, flush: Flush): MirroredFlush;
+}
+
+export interface MirroredFlush extends Flush {
+  /** The change to commit with the records. It is known once the steps have run. */
+  shadows?(): ShadowChange | undefined;
 }
 
 /** A caller of `flushAll`, and the groups that it still waits for. */
@@ -37,7 +46,7 @@ interface Waiting {
 /** A group's part of the transaction in flight. */
 interface Started {
   readonly replica: GroupReplica;
-  readonly flush: Flush;
+  readonly flush: MirroredFlush;
 }
 
 /**
@@ -79,6 +88,10 @@ export class Flusher {
   #cancelInterval: CancelTimer | undefined;
   /** Whether a transaction is in flight or scheduled. */
   #isBusy = false;
+  /** The call of `runBetweenFlushes` that waits for the transaction in flight. */
+  #nextInterlude: (() => void) | undefined;
+  /** Whether the steps of such a call are running. A scheduled transaction waits for them. */
+  #isInInterlude = false;
   #stopped = false;
   #waiting: Waiting[] = [];
 
@@ -174,6 +187,31 @@ export class Flusher {
     for (const group of groups) this.#add(group);
   }
 
+  /**
+   * Runs steps on a replica's stored state after the transaction in flight, and before the next. They end early if the
+   * replica is closed, its state is being replaced, or `isVoid` returns true. Calls must not overlap.
+   */
+  runBetweenFlushes(replica: GroupReplica, steps: FlushSteps, isVoid: () => boolean, done: () => void): void {
+    const isValid = (): boolean => this.#isOpen(replica) && replica.applied?.isBeingReplaced !== true && !isVoid();
+    const end = (): void => {
+      this.#isInInterlude = false;
+      this.#writingSinceMs = undefined;
+      if (this.#isBusy) this.#scheduleWrite();
+      if (!this.#stopped) done();
+    };
+    this.#nextInterlude = () => {
+      this.#nextInterlude = undefined;
+      this.#isInInterlude = true;
+      runFlushSteps(
+        this.#stepHost(isValid, () => undefined),
+        replica.group,
+        steps,
+        end,
+      );
+    };
+    if (!this.#isBusy) this.#nextInterlude();
+  }
+
   #unflushed(): GroupId[] {
     return [...this.#host.replicas.values()]
       .filter(({ applied }) => applied?.hasUnflushed === true)
@@ -234,6 +272,10 @@ export class Flusher {
     this.#due.add(group);
     if (this.#isBusy) return;
     this.#isBusy = true;
+    if (!this.#isInInterlude) this.#scheduleWrite();
+  }
+
+  #scheduleWrite(): void {
     this.#clock.setTimer(0, () => this.#write());
   }
 
@@ -252,20 +294,26 @@ export class Flusher {
       this.#flushedRevisions[group] = replica?.applied?.revision;
       const flush = replica?.applied?.startFlush();
       this.#count(group);
-      if (replica !== undefined && flush !== undefined) started.push({ replica, flush });
+      if (replica !== undefined && flush !== undefined)
+        started.push({ replica, flush: this.#host.mirror?.(replica, flush) ?? flush });
       for (const { groups } of this.#waiting) if (groups.has(group)) served.push(() => groups.delete(group));
     }
     const startedMs = this.#clock.monotonicMs();
     this.#prepare(started, 0, () => {
       const valid = started.filter((each) => this.#isValid(each));
-      const mutations = valid.map(({ replica, flush }) => ({ group: replica.group, records: flush.records }));
+      const mutations = valid.map(({ replica: { group }, flush }) => ({
+        group,
+        records: flush.records,
+        shadows: flush.shadows?.(),
+      }));
       const done = (): void => {
         this.#writingSinceMs = undefined;
         if (mutations.length > 0) this.#duration.observe((this.#clock.monotonicMs() - startedMs) / 1000);
         // After `stop`, the callbacks would write more while the storages are being closed.
         if (this.#stopped) return;
         this.#writingBytes = 0;
-        for (const mutation of mutations) this.#host.onWritten(mutation);
+        // A cut changes more than its records say, so nothing may follow it as if it were a flush.
+        for (const mutation of mutations) if (mutation.shadows?.type !== 'promote') this.#host.onWritten(mutation);
         for (const callback of served) callback();
         this.#onFlushed(valid);
       };
@@ -275,30 +323,40 @@ export class Flusher {
     });
   }
 
-  /**
-   * Runs the steps of the flushes from this one on. Each step restarts the time after which the disk counts as stalled.
-   */
+  /** Runs the steps of the flushes from this one on. */
   #prepare(started: readonly Started[], from: number, done: () => void): void {
     const place = started.findIndex(({ flush }, at) => at >= from && flush.steps !== undefined);
     const one = started[place];
     if (one?.flush.steps === undefined) return done();
-    const host = {
+    const host = this.#stepHost(
+      () => this.#isValid(one),
+      (mutation) => this.#host.onWritten(mutation),
+    );
+    runFlushSteps(host, one.replica.group, one.flush.steps, () => this.#prepare(started, place + 1, done));
+  }
+
+  /** Each step restarts the time after which the disk counts as stalled. */
+  #stepHost(isValid: () => boolean, onWritten: StepHost['onWritten']): StepHost {
+    return {
       clock: this.#clock,
       storage: this.#storage,
       // A flush begins just above `#worthBytes`, and a lookup that exceeds its bound starts over.
       bytesMax: 1.5 * this.#worthBytes,
       mayGoOn: () => {
         this.#writingSinceMs = this.#clock.monotonicMs();
-        return this.#isValid(one);
+        return isValid();
       },
-      onWritten: (mutation: StateMutation) => this.#host.onWritten(mutation),
+      onWritten,
     };
-    runFlushSteps(host, one.replica.group, one.flush.steps, () => this.#prepare(started, place + 1, done));
   }
 
   /** Whether the flush may continue. While the steps run, the replica may be closed or get a replica snapshot. */
   #isValid({ replica, flush }: Started): boolean {
-    return !this.#stopped && this.#host.replicas.get(replica.group) === replica && flush.isVoid?.() !== true;
+    return this.#isOpen(replica) && flush.isVoid?.() !== true;
+  }
+
+  #isOpen(replica: GroupReplica): boolean {
+    return !this.#stopped && this.#host.replicas.get(replica.group) === replica;
   }
 
   #onFlushed(written: readonly Started[]): void {
@@ -309,6 +367,7 @@ export class Flusher {
     const told = this.#waiting.filter(({ groups }) => groups.size === 0);
     this.#waiting = this.#waiting.filter(({ groups }) => groups.size > 0);
     this.#isBusy = false;
+    this.#nextInterlude?.();
     const [next] = this.#due;
     if (next !== undefined) this.#add(next);
     for (const waiting of told) waiting.done();

@@ -7,6 +7,7 @@ import { QuietRounds } from '../../../cluster/peers/quiet-rounds.ts';
 import type { FlusherHost } from '../../../replication/flush/flusher.ts';
 import { Flusher } from '../../../replication/flush/flusher.ts';
 import { ReadScheduler } from '../../../replication/reads/read-scheduler.ts';
+import { Shadows } from '../../../replication/split/shadows.ts';
 import { SnapshotReceiver } from '../../../replication/transfer/snapshot-receiver.ts';
 import { SnapshotSender } from '../../../replication/transfer/snapshot-sender.ts';
 import { WorkBudget } from '../../../replication/work-budget.ts';
@@ -22,7 +23,7 @@ import { TRANSFERS_PER_INCARNATION } from './wiring.ts';
 export type ReplicationParts = MembershipParts & ReturnType<typeof wireReplication>;
 
 export function wireReplication({ ports, options, loop }: Wiring, shared: SharedHost, earlier: MembershipParts) {
-  const { learning, heartbeats, liveness, diskSpeed } = earlier;
+  const { set, learning, heartbeats, liveness, diskSpeed } = earlier;
   const { self, clock, settings, replicas, layout } = shared;
   const { metrics, checkpointDuration } = options.measures;
 
@@ -30,7 +31,10 @@ export function wireReplication({ ports, options, loop }: Wiring, shared: Shared
     ...shared,
     scrub: ports.scrub,
     othersOf: (group: GroupId) => replicas.get(group)?.hosts.filter((node) => node !== self) ?? [],
-    onInstalled: (group: GroupId) => replicas.get(group)?.input({ type: 'snapshot-installed' }),
+    onInstalled: (group: GroupId) => {
+      shadows.onInstalled(group);
+      replicas.get(group)?.input({ type: 'snapshot-installed' });
+    },
   };
   const firstTransfer = options.incarnation * TRANSFERS_PER_INCARNATION;
   const sender = new SnapshotSender(ports.stateStorage, transferHost, settings, metrics);
@@ -41,8 +45,16 @@ export function wireReplication({ ports, options, loop }: Wiring, shared: Shared
     replicas,
     retainFrom: (group) => sender.retainFrom(group),
     onWritten: (mutation) => sender.onFlushed(mutation),
+    mirror: (replica, flush) => shadows.mirror(replica, flush),
   };
   const flusher = new Flusher(clock, ports.stateStorage, flusherHost, settings, checkpointDuration);
+  const shadows: Shadows = new Shadows(ports, {
+    ...shared,
+    flusher,
+    splitsOf: () => 0,
+    leftovers: () => set.leftovers,
+    wake: (group) => loop.wake(group),
+  });
   const workBudget = new WorkBudget(clock, settings.limits, (group) => loop.wake(group));
   const readScheduler = new ReadScheduler(clock, ports.stateStorage, settings, () => layout().groups.length);
 
@@ -77,6 +89,7 @@ export function wireReplication({ ports, options, loop }: Wiring, shared: Shared
     sender,
     receiver,
     flusher,
+    shadows,
     workBudget,
     readScheduler,
     rebuildGuard,

@@ -1,0 +1,132 @@
+/**
+ * Extends each commit of a parent's flush to its shadows. The records below the copy's cursor go to the heirs,
+ * tombstones too, and the copy finds the others later. Stateless.
+ */
+import type { GroupId } from '@kvorum/common';
+import { bytesToMapKey, copyBytes, Writer } from '@kvorum/common';
+import type { CutFlush, Division } from '../../state/division.ts';
+import { isCutFlush } from '../../state/division.ts';
+import { tallyOf } from '../../state/record-fates.ts';
+import { compareKey } from '../../storage/key-order.ts';
+import { FoundRecords } from '../../storage/look-up.ts';
+import type { Flush, FlushStep, FlushSteps, RecordSpan, ShadowChange, StateRecord } from '../../storage/record-span.ts';
+import { interleaved, spansOf } from '../../storage/record-span.ts';
+import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
+import type { MirroredFlush } from '../flush/flusher.ts';
+import { DividedRecords } from './divided-records.ts';
+import type { Progress } from './progress.ts';
+import { addToTally, encodeProgress, storedProgress } from './progress.ts';
+
+export interface MirrorHost {
+  readonly storage: Pick<AppliedStateStorage, 'shadowNote'>;
+  readonly division: Division;
+  /** Whether the node has data of this child already, which the cut must not overwrite. */
+  has(child: GroupId): boolean;
+}
+
+/** The records for the shadows, and the progress that includes them. */
+interface Mirrored {
+  readonly records: ReadonlyMap<GroupId, Iterable<RecordSpan>>;
+  readonly progress: Progress;
+}
+
+/** A written record that has a tally. */
+interface Tallied {
+  readonly key: Uint8Array;
+  readonly tally: string;
+  readonly heirs: readonly GroupId[];
+  readonly isRemoved: boolean;
+}
+
+/** The most records, and about the most bytes, that one turn of the event loop divides. */
+const TURN = { records: 2048, bytes: 1024 * 1024 };
+const nextTurn: FlushStep = { type: 'read', read: () => undefined };
+
+/** The parent must have shadows, which must be complete for a cut. */
+export function mirrored(flush: Flush, host: MirrorHost): MirroredFlush {
+  let change: ShadowChange | undefined;
+  function* steps(): FlushSteps {
+    if (flush.steps !== undefined) yield* withMirroredWrites(flush.steps, host);
+    const last = yield* divide(flush.records, host);
+    change = isCutFlush(flush) ? promotion(flush, last, host) : extension(last);
+  }
+  return {
+    steps: steps(),
+    isVoid: () => flush.isVoid?.() === true,
+    // The cut discards the parent's old state.
+    records: isCutFlush(flush) ? [] : flush.records,
+    shadows: () => change,
+    flushed: flush.flushed,
+  };
+}
+
+function* withMirroredWrites(steps: FlushSteps, host: MirrorHost): FlushSteps {
+  for (let next = steps.next(); next.done !== true;) {
+    const step = next.value;
+    const own = step.type === 'write' ? { ...step, shadows: extension(yield* divide(step.records, host)) } : step;
+    next = steps.next(yield own);
+  }
+}
+
+function* divide(records: Iterable<RecordSpan>, { storage, division }: MirrorHost): FlushSteps<Mirrored> {
+  const progress = storedProgress(storage, division.parent);
+  if (progress === undefined) throw new Error(`group ${division.parent} has lost its shadows during a flush`);
+  const { cursor } = progress;
+  const divided = new DividedRecords(division);
+  let turn = { records: 0, bytes: 0, tallied: [] as Tallied[] };
+  for (const record of records) {
+    if (cursor !== undefined && compareKey(cursor, record.bytes, record.start, record.valueStart) <= 0) break;
+    const heirs = divided.add(record);
+    const tally = tallyOf(record);
+    if (tally !== undefined)
+      turn.tallied.push({ key: copyBytes(record.key), tally, heirs, isRemoved: record.isRemoved });
+    turn.records += 1;
+    turn.bytes += record.end - record.start;
+    if (turn.records < TURN.records && turn.bytes < TURN.bytes) continue;
+    yield* count(turn.tallied, progress);
+    yield nextTurn;
+    turn = { records: 0, bytes: 0, tallied: [] };
+  }
+  yield* count(turn.tallied, progress);
+  return { records: divided.byHeir(), progress };
+}
+
+/** Updates the tallies. A write may replace a record, and a tombstone may find none, so this asks the parent's state. */
+function* count(tallied: readonly Tallied[], progress: Progress): FlushSteps {
+  for (let rest = tallied; rest.length > 0;) {
+    const keys = new Writer();
+    for (const { key } of rest) keys.bytes(key);
+    const found = new FoundRecords((yield { type: 'look-up', keys: keys.finish() }) as Uint8Array);
+    for (const [place, { tally, heirs, isRemoved }] of rest.slice(0, found.count).entries()) {
+      const change = Number(!isRemoved) - Number(found.at(place) !== undefined);
+      for (const heir of heirs) addToTally(progress, heir, tally, change);
+    }
+    rest = rest.slice(found.count);
+  }
+}
+
+function extension({ records, progress }: Mirrored): ShadowChange {
+  return { type: 'extend', records, note: encodeProgress(progress) };
+}
+
+function promotion({ cut }: CutFlush, { records, progress }: Mirrored, host: MirrorHost): ShadowChange {
+  const { division } = host;
+  const completed = new Map<GroupId, Iterable<RecordSpan>>();
+  for (const [group, own] of records) {
+    if (group !== division.parent && host.has(group)) continue;
+    const tallies = progress.tallies.get(group) ?? new Map<string, number>();
+    completed.set(group, overlaid(own, cut.recordsOf({ group, division, tallies })));
+  }
+  return { type: 'promote', records: completed };
+}
+
+/** The records of both in key order. Of those with the same key, the last of `top` remains. */
+function overlaid(bottom: Iterable<RecordSpan>, top: Iterable<StateRecord>): Iterable<RecordSpan> {
+  const byKey = new Map<string, StateRecord>();
+  for (const { key, value } of top) byKey.set(bytesToMapKey(key), { key, value });
+  const sorted = spansOf([...byKey.values()].sort((a, b) => compareKey(a.key, b.key)));
+  function* uncovered(): Iterable<RecordSpan> {
+    for (const record of bottom) if (!byKey.has(bytesToMapKey(record.key))) yield record;
+  }
+  return { [Symbol.iterator]: () => interleaved(uncovered(), sorted) };
+}
