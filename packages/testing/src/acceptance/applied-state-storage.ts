@@ -60,6 +60,22 @@ class State {
     return readAll(this.port.snapshot(group));
   }
 
+  /** The states of the groups 1 to 4. */
+  dumps(): string {
+    return [1, 2, 3, 4].map((group) => this.dump(group)).join('|');
+  }
+
+  note(group: GroupId): string | undefined {
+    const note = this.port.shadowNote?.(group);
+    return note && text(note);
+  }
+
+  /** Changes the shadows of group 1. */
+  shadow(type: 'begin' | 'extend' | 'promote', lists: Record<GroupId, string>, note = ''): Promise<void> {
+    const records = new Map(Object.entries(lists).map(([heir, list]) => [Number(heir), spansOf(recordsOf(list))]));
+    return this.commitAll([{ group: 1, records: [], shadows: { type, records, note: b(note) } }]);
+  }
+
   add(install: StateInstall, list: string): Promise<void> {
     return this.#rig.until((done) => install.add(recordsOf(list), done));
   }
@@ -83,6 +99,7 @@ export function appliedStateStorageSuite(open: Open<OpenedStateStorage>): Accept
   addCommits(addOnState);
   addSnapshots(addOnState);
   addInstalls(addOnState);
+  addShadows(addOnState);
   addModel(addOnState);
   return cases;
 }
@@ -368,6 +385,55 @@ function addInstalls(add: Add): void {
       assert.equal(flushed, true);
       assert.equal(state.dump(1), `new=${round}`);
     }
+  });
+}
+
+/** Shadows are optional, so a storage without them passes these cases. */
+function addShadows(addAny: Add): void {
+  const add: Add = (name, test) =>
+    addAny(name, (state, rig) => (rig.port.shadowNote === undefined ? Promise.resolve() : test(state, rig)));
+
+  add('shadows are hidden, survive a reopening, and replace the states in one commit', async (state, rig) => {
+    await state.commit(1, 'a=1 b=2');
+    await state.commit(3, 'old=1');
+    await state.shadow('begin', { 1: 'a=1', 2: 'b=2', 3: 'c=3 d=4', 4: 'e=5' }, 'first');
+    await rig.reopen();
+    assert.deepEqual([state.note(1), state.note(2), state.dumps()], ['first', undefined, 'a=1 b=2||old=1|']);
+    await state.shadow('extend', { 3: 'd' }, 'second');
+    assert.deepEqual([state.note(1), state.dumps()], ['second', 'a=1 b=2||old=1|']);
+    await state.shadow('promote', { 1: 'f=6', 2: 'b=7', 3: 'g' });
+    for (let times = 0; times < 2; times += 1) {
+      assert.deepEqual([state.note(1), state.dumps()], [undefined, 'a=1 f=6|b=7|c=3|']);
+      await rig.reopen();
+    }
+  });
+
+  add('shadows are dropped by a commit that leaves them out, and by an install', async (state, rig) => {
+    for (const drop of [() => state.commit(1, 'a=1'), () => state.install(1, 'a=1')]) {
+      await state.shadow('begin', { 1: 'stale=1', 2: 'stale=2' }, 'note');
+      await state.commit(2, 'b=2');
+      assert.equal(state.note(1), 'note');
+      await drop();
+      assert.equal(state.note(1), undefined);
+      await rig.reopen();
+      assert.equal(state.note(1), undefined);
+    }
+    await state.shadow('begin', { 1: 'stale=1', 2: 'stale=2' }, 'note');
+    await state.shadow('begin', { 1: 'c=3', 2: 'd=4' }, 'note');
+    await state.shadow('promote', { 1: 'x', 2: 'x' });
+    assert.equal(state.dumps(), 'c=3|d=4||');
+  });
+
+  add('shadows and open installs of their heirs are kept apart', async (state, rig) => {
+    const [early, late] = [state.port.install(1), state.port.install(2)];
+    await state.add(early, 'early=1');
+    await state.shadow('begin', { 1: 'a=1', 2: 'b=2' }, 'note');
+    await state.add(late, 'late=1');
+    await Promise.all([state.shadow('promote', { 1: 'x', 2: 'x' }), state.add(early, 'early=2')]);
+    assert.equal(state.dumps(), 'a=1|b=2||');
+    await state.finish(late);
+    await rig.reopen();
+    assert.equal(state.dumps(), 'a=1|late=1||');
   });
 }
 

@@ -1,6 +1,6 @@
 /** How far a group's shadows are. The storage keeps this as their note, and commits it with every change to them. */
 import type { GroupId, Reader } from '@kvorum/common';
-import { copyBytes, PARTITIONS_MAX } from '@kvorum/common';
+import { copyBytes, decodeUtf8, encodeUtf8, PARTITIONS_MAX } from '@kvorum/common';
 import type { Counts } from '@kvorum/common/internal';
 import { SPLITS_MAX } from '@kvorum/common/internal';
 import { readSealed, seal } from '../../storage/sealed-record.ts';
@@ -41,7 +41,7 @@ export function encodeProgress({ counts, cursor, copiedBytes, tallies }: Progres
   return seal(FORMAT, (writer) => {
     writer.list(counts, (w, count) => w.uint(count)).uint(copiedBytes);
     writer.list([...tallies], (_, [heir, own]) =>
-      writer.uint(heir).list([...own], (w, [name, count]) => w.string(name).uint(count)),
+      writer.uint(heir).list([...own], (w, [name, count]) => w.bytes(encodeUtf8(name)).uint(count)),
     );
     writer.bool(cursor !== undefined);
     if (cursor !== undefined) writer.raw(cursor);
@@ -57,5 +57,5 @@ function readProgress(reader: Reader): Progress {
 }
 
 function readTallies(reader: Reader): Map<string, number> {
-  return new Map(reader.list(reader.remaining, (r) => [r.string(r.remaining), r.uint()] as const));
+  return new Map(reader.list(reader.remaining, (r) => [decodeUtf8(r.bytes(r.remaining)), r.uint()] as const));
 }
