@@ -23,6 +23,7 @@ export * from './raft/index.ts';
 export type { ChainMessage, ChainTypes } from './reconfiguration/chain-messages.ts';
 export { chainCodec } from './reconfiguration/chain-messages.ts';
 export { ConfigurationChain } from './reconfiguration/configuration-chain.ts';
+export { readMembers, writeMembers } from './reconfiguration/stop-sign.ts';
 export type {
   Configuration,
   Effects,

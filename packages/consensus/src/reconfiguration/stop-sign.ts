@@ -38,10 +38,12 @@ export function decodeStopSign({ kind, payload }: Entry): StopSign {
   return sign;
 }
 
+/** @internal */
 export function writeMembers(writer: Writer, members: readonly NodeId[]): void {
   writer.list(members, (w, member) => w.uint(member));
 }
 
+/** @internal */
 export function readMembers(reader: Reader): NodeId[] {
   const members = reader.list(NODES_MAX, (r) => r.uint());
   if (new Set(members).size < members.length) throw new DecodeError('a configuration that lists a member twice');

@@ -16,7 +16,11 @@ export function soleOutcome(reply: GroupReply): CommandOutcome {
   return outcome ?? { type: 'refused', code: 'outcome-unknown', message: `unexpected ${reply.type} reply` };
 }
 
-/** A request in the node's own session, which deduplicates nothing. The command gets a revision above `after`. */
-export function nodeRequest(group: GroupId, command: Command, after: Version = 0): ExecuteRequest {
-  return { type: 'execute', group, session: 0, floor: 0, after, commands: encodeCommands([{ sequence: 0, command }]) };
+/**
+ * A request in the node's own session, which deduplicates nothing. The command gets a revision above `after`. `splits`
+ * are those by which it was routed.
+ */
+export function nodeRequest(group: GroupId, command: Command, after: Version = 0, splits?: number): ExecuteRequest {
+  const commands = encodeCommands([{ sequence: 0, command }]);
+  return { type: 'execute', group, splits, session: 0, floor: 0, after, commands };
 }

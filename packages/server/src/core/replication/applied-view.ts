@@ -18,12 +18,15 @@ import type { ExpiryPacer } from './ticks/expiry-pacer.ts';
 import { entriesAfter } from './log-view.ts';
 import { canLoad } from './inputs/peer-input.ts';
 import type { AppliedState, LogSeat } from './replication-protocol.ts';
+import type { Cuts } from './split/cuts.ts';
 import type { TickSchedule } from './ticks/tick-schedule.ts';
 
 /** The applied state of a log replica, with what it offers its node beyond the public interface. */
 export interface LogState extends AppliedState {
   /** The number of log entries that were applied. */
   readonly index: number;
+  /** The number of splits that the applied state has passed. @internal */
+  readonly splits: number;
   /** The number of entries in the last flush whose `flushed` was called. */
   readonly durableIndex: number;
   /** The replica's estimate of the present log time, in which the deadlines of keys count. */
@@ -57,6 +60,7 @@ interface Dependencies<T extends LogTypes> {
   readonly time: TickSchedule<T>;
   readonly applier: Applier<T>;
   readonly coldWrites: ColdWrites;
+  readonly cuts: Cuts;
 }
 
 export class AppliedView<T extends LogTypes> implements LogState {
@@ -147,6 +151,7 @@ export class AppliedView<T extends LogTypes> implements LogState {
   }
 
   get isStoredOutdated(): boolean {
+    if (this.#state.isCut) return true;
     return this.#state.durableIndex < (this.#dependencies.log.reconfiguration?.configuration.startIndex ?? 0);
   }
 
@@ -171,6 +176,10 @@ export class AppliedView<T extends LogTypes> implements LogState {
     return this.#state.applied.index;
   }
 
+  get splits(): number {
+    return this.#state.splits;
+  }
+
   get logMs(): number {
     return this.#dependencies.time.estimate.logMs;
   }
@@ -193,6 +202,8 @@ export class AppliedView<T extends LogTypes> implements LogState {
   }
 
   beginReplacement(index: number, proof: Uint8Array): boolean {
+    // This replica may count towards the majority that holds the children's data, so it makes a decided cut first.
+    if (this.#dependencies.cuts.isWaiting || this.#state.isCut) return false;
     if (this.#dependencies.log.decidedIndex >= index || !this.#isPlausible(proof)) return false;
     this.#state.beginReplacement();
     return true;

@@ -6,7 +6,7 @@
  *
  * State: whether the last turn left decided entries unapplied, and since when they wait for the disk. Invariants:
  * entries are applied in order, exactly once, and only after they are decided; a turn applies at most one entry beyond
- * its byte budget; nothing is applied while a replica snapshot replaces the stored state.
+ * its byte budget; nothing is applied while a replica snapshot or a cut replaces the stored state.
  */
 import type { Histogram } from '@kvorum/common';
 import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
@@ -20,6 +20,7 @@ import { Prefetcher } from '../storage/prefetcher.ts';
 import { LookAhead } from './look-ahead.ts';
 import type { Proposals } from './proposals.ts';
 import type { LogSeat } from './replication-protocol.ts';
+import type { Cuts } from './split/cuts.ts';
 
 /** The time that decided entries may wait for the disk before their replica counts as lagging. */
 const LAG_MS_MAX = 500;
@@ -32,6 +33,7 @@ export class Applier<T extends LogTypes> {
   readonly #state: GroupState;
   readonly #proposals: Proposals;
   readonly #sink: ReplySink;
+  readonly #cuts: Cuts;
   readonly #duration: Histogram;
   readonly #prefetcher: Prefetcher;
   readonly #lookAhead: LookAhead<T>;
@@ -41,12 +43,20 @@ export class Applier<T extends LogTypes> {
   /** The entries before position `end` have waited for the disk since `sinceMs`. */
   #wait: { readonly sinceMs: number; readonly end: number } | undefined;
 
-  constructor(seat: LogSeat, log: ReplicatedLog<T>, state: GroupState, proposals: Proposals, sink: ReplySink) {
+  constructor(
+    seat: LogSeat,
+    log: ReplicatedLog<T>,
+    state: GroupState,
+    proposals: Proposals,
+    sink: ReplySink,
+    cuts: Cuts,
+  ) {
     this.#seat = seat;
     this.#log = log;
     this.#state = state;
     this.#proposals = proposals;
     this.#sink = sink;
+    this.#cuts = cuts;
     this.#duration = seat.metrics.histogram('stage_duration_seconds', { stage: 'apply' });
     this.#prefetcher = new Prefetcher(seat.stateStorage, seat.wake, true);
     this.#lookAhead = new LookAhead(seat.stateStorage, log, state);
@@ -57,7 +67,7 @@ export class Applier<T extends LogTypes> {
     return this.#isBehind;
   }
 
-  /** Whether entries wait for a flush, or one has been cold since the replica last caught up. */
+  /** Whether entries wait for a flush, or one has waited for the disk or for shadows since the replica last caught up. */
   get isWaiting(): boolean {
     return this.#waitsForFlush || this.#wait !== undefined;
   }
@@ -101,9 +111,11 @@ export class Applier<T extends LogTypes> {
       else if (this.#applyIfWarm(entry.payload, nowMs)) bytes += this.#state.workBytes;
       else break;
       copiedBytes += this.#state.coordination?.copiedBytes ?? 0;
+      if (this.#state.isCut) break;
     }
     const { index } = this.#state.applied;
     if (this.#wait !== undefined && index >= this.#wait.end) this.#wait = undefined;
+    if (this.#cuts.isWaiting) this.#wait ??= { sinceMs: nowMs, end: to };
     if (this.#prefetcher.isLoading) {
       mark('entry-waits-for-reads');
       this.#wait ??= { sinceMs: nowMs, end: to };
@@ -117,6 +129,7 @@ export class Applier<T extends LogTypes> {
 
   #applyIfWarm(payload: Uint8Array, nowMs: number): boolean {
     const batch = this.#state.decode(payload);
+    if (!this.#cuts.mayApply(batch)) return false;
     if (batch.commands.length > 0) this.#seat.workBudget.onRequest();
     return this.#prefetcher.prefetch(
       () => this.#state.probe(batch.commands, batch),

@@ -103,7 +103,7 @@ export class DecisionGate<T extends LogTypes = LogTypes> {
     const { applied, coordination, isBeingReplaced } = this.#state;
     if (coordination === undefined || coordination.leases.size === 0 || isBeingReplaced) return;
     if (this.#held === undefined || this.#held.nextIndex <= applied.index) {
-      const forecast = new RenewalForecast(coordination.leases, applied.leaseMs);
+      const forecast = new RenewalForecast(coordination.leases, applied.leaseMs, this.#state.splits);
       this.#held = { forecast, nextIndex: applied.index, unanswered: new Set() };
     }
     const held = this.#held;

@@ -5,7 +5,7 @@
  * State: the inputs since the last step, and the waiter of each ticket. Invariant: each request is answered once, at
  * the latest when the replica is closed.
  */
-import type { GroupId, GroupLayout, GroupRequest, LogFields, NodeId, Version, Writer } from '@kvorum/common';
+import type { GroupId, GroupLayout, GroupRequest, Layout, LogFields, NodeId, Version, Writer } from '@kvorum/common';
 import { hostsOf, isRead, NumberMap } from '@kvorum/common';
 import { extended } from '@kvorum/common/internal';
 import type { LogTypes, Term } from '@kvorum/consensus';
@@ -32,6 +32,7 @@ import type {
   ReplicationProtocol,
 } from './replication-protocol.ts';
 import type { Waiter } from '../messages/waiter.ts';
+import type { Cuts } from './split/cuts.ts';
 import type { TickNeed } from './ticks/ticker.ts';
 
 export type { Waiter };
@@ -70,6 +71,8 @@ export class GroupReplica {
   readonly intentWaits: IntentWaits | undefined;
   /** The reserved keys and the writes that wait for them; undefined with a custom state machine. @internal */
   readonly reservations: Reservations | undefined;
+  /** Undefined unless the replica has a log. @internal */
+  readonly cuts: Cuts | undefined;
   /** The number of operations submitted since `takeOperations`. @internal */
   operations = 0;
   readonly #replica: Replica;
@@ -100,6 +103,7 @@ export class GroupReplica {
     );
     const { applied } = this.#replica;
     this.#logReplica = this.#replica instanceof LogReplica ? (this.#replica as LogReplica<LogTypes>) : undefined;
+    this.cuts = this.#logReplica?.cuts;
     this.logState = applied instanceof AppliedView ? applied : undefined;
     const coordination = this.logState?.coordination;
     const run = (request: GroupRequest, waiter: Waiter): void => this.#start({ request, waiter, isRerun: true });
@@ -131,6 +135,11 @@ export class GroupReplica {
 
   get isVoter(): boolean {
     return this.#replica.isVoter ?? true;
+  }
+
+  /** The number of splits that the applied state has passed. @internal */
+  get splits(): number {
+    return this.logState?.splits ?? 0;
   }
 
   get healthy(): boolean {
@@ -176,8 +185,9 @@ export class GroupReplica {
     return this.#replica.describe();
   }
 
-  /** Adopts the group's entry in a durable layout. */
-  assign(layout: GroupLayout): void {
+  /** Adopts the group's entry in a durable layout, and the splits of that `cluster`. */
+  assign(layout: GroupLayout, cluster?: Layout): void {
+    if (cluster !== undefined) this.cuts?.onDurableLayout(cluster);
     this.members = layout.members;
     this.hosts = hostsOf(layout);
     this.#replica.assign?.(layout);
@@ -317,7 +327,10 @@ export class GroupReplica {
       else waiting?.waiter.reply(reply);
     }
     this.intentWaits?.release();
-    for (const event of effects.events) this.#host.onEvent(this.group, event);
+    for (const event of effects.events) {
+      if (event.type === 'split') this.reservations?.clear();
+      this.#host.onEvent(this.group, event);
+    }
     if (effects.again) this.#host.wake(this.group);
     if (this.reservations?.isEmpty !== false) return effects;
     if (!this.serves) this.reservations.clear();

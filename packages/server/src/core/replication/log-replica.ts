@@ -16,6 +16,7 @@ import { mark } from '../support/marks.ts';
 import type { ReplySink } from '../messages/replies.ts';
 import { refusal } from '../messages/replies.ts';
 import type { LoggedCommand } from '../state/batch.ts';
+import type { CutCommand } from '../state/cut-command.ts';
 import { GroupState } from '../state/group-state.ts';
 import { AppliedView } from './applied-view.ts';
 import { Applier } from './applier.ts';
@@ -38,6 +39,7 @@ import { ReadQueue } from './reads/read-queue.ts';
 import { RedundantRounds } from './inputs/redundant-rounds.ts';
 import type { LogPosition, LogSeat, LogView, Outcome, Replica, ReplicaEffects } from './replication-protocol.ts';
 import type { ReplicaEvent, ReplicaInput, ReplicaSeat } from './replication-protocol.ts';
+import { Cuts } from './split/cuts.ts';
 import type { DowntimeCredit } from './ticks/downtime-credit.ts';
 import type { TickNeed } from './ticks/ticker.ts';
 import { TickSchedule } from './ticks/tick-schedule.ts';
@@ -54,6 +56,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly credit: DowntimeCredit<T>;
   readonly decisions: DecisionGate<T>;
   readonly directReader: DirectReader;
+  readonly cuts: Cuts;
   /** Whether the next step ticks along with other groups, if this one has use for a tick. */
   mayTickEarly = false;
   readonly #seat: LogSeat;
@@ -85,6 +88,8 @@ export class LogReplica<T extends LogTypes> implements Replica {
   #successor: NodeId = 0;
   /** The time of the next tick, as of the last step. */
   #tickAtMs = Infinity;
+  /** The group's entry in the layout, while it waits for the log to record an installed state. */
+  #postponedAssignment: GroupLayout | undefined;
 
   // Collected during a step.
   #inputs: Input<T>[] = [];
@@ -99,6 +104,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#codec = protocol.codec;
     const machine = seat.createMachine(group, stateStorage, changes);
     this.#state = new GroupState(group, stateStorage, machine, { settings, metrics, changes });
+    this.cuts = new Cuts(seat, this.#state);
     this.#isLearner = seat.isLearner;
     const { log, stamp, writeOf } = openLog(protocol, seat, this.#state);
     this.#log = log;
@@ -118,11 +124,11 @@ export class LogReplica<T extends LogTypes> implements Replica {
     });
     const sink: ReplySink = { served: () => this.#served(), reply: (ticket, reply) => this.#reply(ticket, reply) };
     this.decisions = new DecisionGate(seat, this.#log, this.#state, this.#time, this.#proposals, sink);
-    this.#applier = new Applier(seat, this.#log, this.#state, this.#proposals, sink);
+    this.#applier = new Applier(seat, this.#log, this.#state, this.#proposals, sink, this.cuts);
     this.#reads = new ReadQueue(seat, this.#state, sink, this.#time.estimate, this.credit);
     this.directReader = new DirectReader(seat, this.#state, this.#time);
     this.#coldWrites = new ColdWrites(seat, this.#state, (ticket, command) => this.#queueWrite(ticket, command));
-    const parts = { state: this.#state, log: this.#log, codec: this.#codec, time: this.#time };
+    const parts = { state: this.#state, log: this.#log, codec: this.#codec, time: this.#time, cuts: this.cuts };
     this.applied = new AppliedView(seat, { ...parts, applier: this.#applier, coldWrites: this.#coldWrites });
     this.log = logViewOf(this.#log);
     // The node may have crashed after installing a snapshot and before the log recorded it.
@@ -155,8 +161,12 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return chain === undefined || (!chain.isOutdated && chain.configuration.members.includes(this.#seat.self));
   }
 
+  /** A recovery appends to the log, which must first have reached the state that a child starts with. */
   assign(layout: GroupLayout): void {
-    if (this.#log.reconfiguration !== undefined) assign(this.#log.reconfiguration, this.#seat.self, layout);
+    const chain = this.#log.reconfiguration;
+    const isLogBehind = layout.recovery !== undefined && this.#log.decidedIndex < this.#state.applied.index;
+    this.#postponedAssignment = isLogBehind ? layout : undefined;
+    if (chain !== undefined && !isLogBehind) assign(chain, this.#seat.self, layout);
   }
 
   get healthy(): boolean {
@@ -271,9 +281,15 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const { installedProof, applied } = this.#state;
     if (installedProof !== undefined && this.#log.applicableIndex >= applied.index) this.#state.noteInstalled();
     const taken = this.#takeEffects(effects, nowMs);
+    if (this.#postponedAssignment !== undefined) this.#resumeAssignment(this.#postponedAssignment);
     this.deferral.onStepEnd();
     this.#rounds.onStep(inputs, taken, nowMs);
     return taken;
+  }
+
+  #resumeAssignment(layout: GroupLayout): void {
+    this.assign(layout);
+    if (this.#postponedAssignment === undefined) this.#seat.wake();
   }
 
   /** Whether the applier has stopped short of the last decided entry. */
@@ -325,14 +341,15 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   #isSteady(): boolean {
+    if (this.cuts.isWaiting) return false;
     const countsRounds = this.#reads.hasLocalReaders || this.#reads.needsTick || this.credit.countsRounds;
     return !this.#isCandidate() && this.#successor === 0 && !countsRounds && this.#log.isSteady === true;
   }
 
-  /** Whether a reader, a watch or a proposal from before a leadership transfer waits for this follower. */
+  /** Whether a reader, a watch, a split or a proposal from before a leadership transfer waits for this follower. */
   #hasWaiters(): boolean {
     const isRead = this.#reads.hasLocalReaders || this.#reads.isWaiting;
-    return isRead || this.#proposals.pendingBytes > 0 || this.#seat.isObserved();
+    return isRead || this.#proposals.pendingBytes > 0 || this.#seat.isObserved() || this.cuts.isDue;
   }
 
   /**
@@ -372,16 +389,24 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   #proposeEntries(nowMs: number): void {
-    const hasQueued = this.#hasWritesToPropose();
-    if (!hasQueued && !this.#shouldTick(nowMs)) return;
+    // A cut has an entry of its own. The queued writes follow in the next step.
+    const cut = this.#cutToPropose();
+    const hasQueued = cut === undefined && this.#hasWritesToPropose();
+    if (cut !== undefined) this.cuts.awaitEntries(this.#log.logLength + 1);
+    else if (!hasQueued && !this.#shouldTick(nowMs)) return;
     const passed = this.#time.passed(nowMs);
     const header = this.#seat.header(this.credit);
     const proposals = hasQueued
       ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, header)
-      : [this.#proposals.tick(passed, nowMs, header)];
+      : [this.#proposals.tick(passed, nowMs, header, cut)];
     for (const { ticket, payload } of proposals) {
       this.#inputs.push({ type: 'propose', ticket, entry: { kind: 'command', payload } });
     }
+  }
+
+  #cutToPropose(): CutCommand | undefined {
+    const mayPropose = this.cuts.isDue && this.serves && this.#log.hasQuorum && !this.credit.isPolling;
+    return mayPropose ? this.cuts.proposal() : undefined;
   }
 
   /** Has the next step apply the decided entries. Returns false if there is none. */
@@ -430,6 +455,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
       case 'leading':
         this.#electionRoundsLeft = 0;
         this.directReader.onElected(this.#log.logLength);
+        this.cuts.awaitEntries(this.#log.logLength);
         return;
       case 'leader-changed':
         if (event.term.node !== this.#seat.self) this.#electionRoundsLeft = 0;
@@ -500,14 +526,26 @@ export class LogReplica<T extends LogTypes> implements Replica {
         });
         return;
       case 'flushed':
+        if (this.#state.isCut && !this.#state.hasUnflushed) this.#reloadAfterCut();
         this.#compact(input.retainFrom, input.dropsBelow ?? 0);
         return;
       case 'snapshot-installed':
-        this.#state.reload();
-        this.#time.onSnapshot(this.#seat.clock.monotonicMs());
-        this.#reportInstalledSnapshot();
+        this.#reloadAfterSnapshot();
         return;
     }
+  }
+
+  #reloadAfterCut(): void {
+    this.#state.reload();
+    this.#events.push({ type: 'split' });
+  }
+
+  #reloadAfterSnapshot(): void {
+    const splitsBefore = this.#state.splits;
+    this.#state.reload();
+    this.#time.onSnapshot(this.#seat.clock.monotonicMs());
+    this.#reportInstalledSnapshot();
+    if (this.#state.splits > splitsBefore) this.#events.push({ type: 'split' });
   }
 
   #onRequest(ticket: number, request: GroupRequest): void {
@@ -582,8 +620,11 @@ export class LogReplica<T extends LogTypes> implements Replica {
   #onProposalOutcomes(effects: Effects<T>): void {
     for (const outcome of effects.proposals) {
       if ('index' in outcome) this.#proposals.ordered(outcome.ticket, outcome.index);
-      else
+      else {
         this.#replyAll(this.#proposals.refused(outcome.ticket), refusalOfLog(outcome.refusal, this.#seat, this.leader));
+        // The proposal may have been a cut, whose position then stays empty.
+        this.cuts.awaitEntries(this.#log.logLength);
+      }
     }
   }
 
@@ -619,7 +660,8 @@ export class LogReplica<T extends LogTypes> implements Replica {
     // Most steps have neither, and a new list in this long-lived object is work for the garbage collector.
     const outcomes = this.#outcomes.length === 0 ? none : this.#outcomes.splice(0);
     const events = this.#events.length === 0 ? none : this.#events.splice(0);
-    const canPropose = !this.#isParking() && (this.#hasWritesToPropose() || this.#hasReadsToConfirm());
+    const hasWork = this.#hasWritesToPropose() || this.#hasReadsToConfirm() || this.#cutToPropose() !== undefined;
+    const canPropose = hasWork && !this.#isParking();
     const isAtSeal = this.#log.reconfiguration?.onApplied(this.#state.applied.index) === true;
     const canRelease = this.#canReleaseMessages(nowMs);
     const again = canPropose || canRelease || isAtSeal || this.#applier.isBehind || this.#reads.isBehind;

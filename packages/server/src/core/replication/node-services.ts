@@ -45,6 +45,8 @@ export interface NodeServices {
   readonly isDiskBehind: () => boolean;
   /** Whether the node has memory for what further entries may write. If not, it wakes the replica after a flush. */
   readonly mayApply: () => boolean;
+  /** Whether the shadows for a cut to these counts are ready. If not, the node builds them and wakes the replica. */
+  readonly prepareCut: (counts: readonly number[]) => boolean;
   /** The number of replicas that share the node's memory. */
   readonly hostedGroups: () => number;
   /** The memory of the keys that large transactions hold in all groups. @internal */
@@ -73,6 +75,7 @@ export const noServices: NodeServices = {
   overdueGroups: () => 0,
   isDiskBehind: () => false,
   mayApply: () => true,
+  prepareCut: () => false,
   hostedGroups: () => 1,
   workBudget: { postpones: () => false, charge: () => undefined, costMs: 0, onRequest: () => undefined, isIdle: false },
 };

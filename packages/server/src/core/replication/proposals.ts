@@ -9,6 +9,7 @@ import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common'
 import { NumberMap } from '@kvorum/common';
 import type { Elapsed, LoggedCommand, EntryHeader } from '../state/batch.ts';
 import { encodeBatch, loggedBytes, loggedCount } from '../state/batch.ts';
+import type { CutCommand } from '../state/cut-command.ts';
 import { isBareRenewal } from '../state/leases/renewal-forecast.ts';
 import type { ExpiryPacer } from './ticks/expiry-pacer.ts';
 
@@ -130,15 +131,16 @@ export class Proposals {
     return proposals;
   }
 
-  /** An entry without commands, which only advances log time. */
-  tick(passed: Elapsed, nowMs: number, header?: EntryHeader): Proposal {
+  /** An entry that no request waits for. Without a cut, it only advances log time. */
+  tick(passed: Elapsed, nowMs: number, header?: EntryHeader, cut?: CutCommand): Proposal {
+    const commands = cut === undefined ? none : [cut];
     const limits = this.#pacer.limitsOf(passed, none, 0, nowMs);
-    const payload = encodeBatch({ ...passed, commands: none, ...limits, header }, 0, this.#arena);
+    const payload = encodeBatch({ ...passed, commands, ...limits, header }, 0, this.#arena);
     this.#lastProposal += 1;
     this.#proposed.set(this.#lastProposal, {
       proposedMs: nowMs,
       payload,
-      commands: 0,
+      commands: commands.length,
       tickets: none,
       index: undefined,
     });

@@ -8,17 +8,23 @@
  * advanced beyond that configuration. A removed node deletes all its data, but only after it has set aside what may
  * hold writes that a recovery lost. Under a layout that needs the raise, nothing is opened or deleted until
  * `openMetadata`, and no data replica is opened at all.
+ *
+ * A group without a state is not opened while this node's replica of an ancestor still holds its keys, because the cut
+ * will give it one. If a replica snapshot takes the ancestor past the cut instead, the group is opened empty. It is then
+ * in configuration 0, which no child ever has, so it cannot vote until it has fetched a snapshot of its own.
  */
 import type { CancelTimer, Clock, GroupId, GroupLayout, Layout, Logger, NodeId } from '@kvorum/common';
 import { hostsOf, METADATA_GROUP } from '@kvorum/common';
-import { needsRaise } from '@kvorum/common/internal';
+import { ancestorOf, countsOf, firstSplitsOf, needsRaise } from '@kvorum/common/internal';
 import { reconcile } from '../layout/reconcile.ts';
 import { isRecoveredSince } from '../layout/recover.ts';
 import { removalOf } from '../layout/roster.ts';
 import { storedApplied } from '../state/group-state.ts';
+import { storedSplits } from '../state/stored-counts.ts';
 import type { Disposal } from '../storage/disposal.ts';
 import type { AppliedStateStorage, ReplicatedLogStorage } from '../storage/storage-ports.ts';
 import { isTombstone, tombstoneWrite } from '../storage/tombstone.ts';
+import { mark } from '../support/marks.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { storedConfiguration } from './protocols.ts';
 
@@ -92,7 +98,7 @@ export class ReplicaSet {
 
   /** Reads the logs and states. Throws CorruptRecord, UnknownFormat or UnknownProtocol if one is unusable. */
   start(): void {
-    for (const { id } of this.#layout.groups) if (this.#hasData(id)) this.#closed.add(id);
+    this.#findLeftovers();
     for (const group of this.#missing()) if (!this.#isHalfDeleted(group.id)) this.#open(group);
     this.#settle();
   }
@@ -109,6 +115,16 @@ export class ReplicaSet {
     this.#isDurable = true;
     for (const group of layout.groups) if (this.#replicas.has(group.id)) this.#assign(group);
     this.#settle();
+  }
+
+  /** A replica has passed a split. Opens its children, and deletes those that have moved away. */
+  onSplit(): void {
+    this.#findLeftovers();
+    this.#settle();
+  }
+
+  #findLeftovers(): void {
+    for (const { id } of this.#layout.groups) if (!this.#replicas.has(id) && this.#hasData(id)) this.#closed.add(id);
   }
 
   stop(): void {
@@ -141,8 +157,11 @@ export class ReplicaSet {
     const end = (): void => {
       this.#isBusy = false;
       if (!isCurrent()) return this.#settle();
+      // A cut may have written a child beside its tombstone meanwhile.
+      if (this.#missing().some(({ id }) => this.#isHalfDeleted(id))) return this.#settle();
       for (const group of this.#missing()) this.#open(group);
-      this.#purgeIfRemoved();
+      if (this.#obsolete().length > 0) this.#settle();
+      else this.#purgeIfRemoved();
     };
     this.#drain(() => {
       if (!isCurrent()) return end();
@@ -189,13 +208,31 @@ export class ReplicaSet {
   /** An empty commit completes after all earlier ones, including flushes and snapshot installations. */
   #drain(done: () => void): void {
     this.#host.whenCommitted(() => {
-      if (!this.#stopped) this.#ports.stateStorage.commit([], done);
+      if (this.#stopped) return;
+      this.#ports.stateStorage.commit([], () => {
+        // A replica that was closed during its cut has not reported its children.
+        if (!this.#stopped && this.#layout.formerCounts !== undefined) this.#findLeftovers();
+        done();
+      });
     });
   }
 
   #missing(): readonly GroupLayout[] {
     const { open } = reconcile(this.#assigned.values(), this.#layout, this.#host.self);
-    return needsRaise(this.#layout) ? open.filter(({ id }) => id === METADATA_GROUP && this.#mayOpenMetadata) : open;
+    if (needsRaise(this.#layout)) return open.filter(({ id }) => id === METADATA_GROUP && this.#mayOpenMetadata);
+    return open.filter(({ id }) => !this.#awaitsCut(id));
+  }
+
+  #awaitsCut(group: GroupId): boolean {
+    const counts = countsOf(this.#layout);
+    const holdsKeys = (splits: number): boolean => {
+      const ancestor = this.#layout.groups[ancestorOf(counts, group, splits)] as GroupLayout;
+      const place = { group: ancestor.id, storage: this.#ports.stateStorage };
+      return hostsOf(ancestor).includes(this.#host.self) && storedSplits(place) <= splits;
+    };
+    return (
+      counts.slice(0, firstSplitsOf(counts, group)).some((_, splits) => holdsKeys(splits)) && !this.#hasState(group)
+    );
   }
 
   /** A node that is marked as lost keeps its data until it is removed. */
@@ -246,6 +283,8 @@ export class ReplicaSet {
   }
 
   #open(group: GroupLayout): void {
+    if (group.id > (this.#layout.formerCounts?.[0] ?? Infinity) && !this.#hasState(group.id))
+      mark('split-child-opened-empty');
     this.#replicas.set(group.id, this.#host.create(group));
     this.#closed.delete(group.id);
     this.#assign(group);
@@ -253,7 +292,7 @@ export class ReplicaSet {
 
   #assign(group: GroupLayout): void {
     this.#assigned.set(group.id, group);
-    this.#replicas.get(group.id)?.assign(group);
+    this.#replicas.get(group.id)?.assign(group, this.#layout);
   }
 
   #close(group: GroupId): void {

@@ -225,6 +225,8 @@ export type ReplicaEvent =
   | { readonly type: 'retention-exceeded' }
   /** The replica entered another configuration. */
   | { readonly type: 'reconfigured'; readonly configuration: Configuration }
+  /** A cut or a replica snapshot has taken the stored state past a split. */
+  | { readonly type: 'split' }
   /** Entries were applied: `applied` has something to flush. */
   | { readonly type: 'applied' };
 
@@ -309,8 +311,8 @@ export interface AppliedState {
    */
   readonly isBeingReplaced: boolean;
   /**
-   * Whether the stored state predates the current configuration. It then cannot serve as a replica snapshot, and should
-   * be flushed soon.
+   * Whether the stored state predates the current configuration or an applied cut. It then cannot serve as a replica
+   * snapshot, and should be flushed soon.
    */
   readonly isStoredOutdated?: boolean;
   /** The log metadata that the receiver of a replica snapshot needs with the stored state. */

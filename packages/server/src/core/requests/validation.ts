@@ -1,6 +1,7 @@
 /**
  * Validates a request before it is routed: its sizes, the group of its keys, and whether the group's protocol and the
- * cluster version support it.
+ * cluster version support it. Keys are judged under the splits by which the request was routed. Only the replica
+ * compares those with its own, because a refusal here would hide the result of an earlier attempt.
  *
  * Stateless. Invariants: a batch is accepted or refused as a whole; valid basic commands and gets are checked
  * without decoding them, except those with a long named key.
@@ -34,9 +35,10 @@ import {
   tagProblem,
   unwrapped,
 } from '@kvorum/common';
-import { definitionOf, groupsOfSteps, SINCE, supports } from '@kvorum/common/internal';
+import { definitionOf, groupsOfSteps, layoutAfter, SINCE, splitsOf, supports } from '@kvorum/common/internal';
 import { soleCommand } from '../messages/sole-command.ts';
 import { refusal, wrongGroup } from '../messages/replies.ts';
+import { isExemptFromSplits } from '../state/other-splits.ts';
 import type { RouterHost } from './router-host.ts';
 
 /** The commands that two-phase commit and the sweep send between nodes. A `decide` never leaves its coordinator. */
@@ -48,6 +50,8 @@ const BETWEEN_NODES: ReadonlySet<OperationType> = new Set([
   'reserve',
   'index-unregister',
 ]);
+
+const SPLIT_UNSEEN = refusal('unavailable', 'the request was routed after a split that this node has not seen yet');
 
 /**
  * The refusal of an invalid request. A valid one yields the type of its only command, unless that was checked without
@@ -63,8 +67,10 @@ export class RequestValidator {
   }
 
   check(request: GroupRequest): Validation {
-    const layout = this.#host.layout();
     if (request.group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
+    const isRouted = request.type !== 'revision' && request.type !== 'open-session';
+    const layout = isRouted ? this.#layoutOf(request) : this.#host.layout();
+    if (layout === undefined) return SPLIT_UNSEEN;
     if (request.group >= layout.groups.length) return wrongGroup(layout, `there is no group ${request.group}`);
     if (request.type === 'revision') return undefined;
     if (request.type === 'open-session') return this.#checkSupported(request.group, layout, request.type);
@@ -81,11 +87,18 @@ export class RequestValidator {
    */
   checkForwarded(request: GroupRequest): Validation {
     const { group } = request;
-    const layout = this.#host.layout();
     const command = request.type === 'execute' && request.session === 0 ? soleCommand(request)?.decode() : undefined;
     if (command === undefined || !BETWEEN_NODES.has(command.type) || group === METADATA_GROUP)
       return this.check(request);
+    const layout = isExemptFromSplits(command.type) ? this.#host.layout() : this.#layoutOf(request);
+    if (layout === undefined) return SPLIT_UNSEEN;
     return this.#checkOperation(command, group, layout) ?? command.type;
+  }
+
+  /** The layout as it routed the request; undefined if this node has not seen that split yet. */
+  #layoutOf({ splits = 0 }: GroupRequest): Layout | undefined {
+    const layout = this.#host.layout();
+    return splits > splitsOf(layout) ? undefined : layoutAfter(layout, splits);
   }
 
   /** One invalid command refuses the batch. The client can resend the others without it. */

@@ -13,13 +13,23 @@
  * - Version 6: a `bool` if the cluster routes by whole keys.
  *
  * From version 8, the leader's term, the credit for downtime and the lost time (`uint` each) come right after the
- * cluster version.
+ * cluster version. After a split, the kind `after-splits` and a `uint` precede each `execute`.
  *
  * Before a later field, 2^53 - 1 stands for an absent span or an absent limit on sessions.
  */
 import type { Arena, CommandBlock, Version } from '@kvorum/common';
-import { decodeAll, OtherFormat, readCommandBlock, Reader, writeCommandBlock, Writer } from '@kvorum/common';
-import { AUTHOR_BYTES_MAX, hasRule } from '@kvorum/common/internal';
+import {
+  decodeAll,
+  DecodeError,
+  OtherFormat,
+  readCommandBlock,
+  Reader,
+  writeCommandBlock,
+  Writer,
+} from '@kvorum/common';
+import { AUTHOR_BYTES_MAX, hasRule, SPLITS_MAX } from '@kvorum/common/internal';
+import type { CutCommand } from './cut-command.ts';
+import { readCut, writeCut } from './cut-command.ts';
 import { readPrefixes, writePrefixes } from './token-prefixes-codec.ts';
 
 /**
@@ -41,11 +51,15 @@ export type LoggedCommand =
       readonly author?: string;
       /** The prefixes of that token, if the commands name attachments. They need cluster version 8. @internal */
       readonly prefixes?: readonly Uint8Array[];
+      /** The number of splits by which the commands were routed. Undefined stands for 0. @internal */
+      readonly splits?: number | undefined;
     }
   /** Only raises the revision above `after`. */
   | { readonly type: 'advance'; readonly after: Version }
   /** The last command before an unsafe recovery. It drops the sessions, and raises the revision far above `after`. */
-  | { readonly type: 'recover'; readonly after: Version };
+  | { readonly type: 'recover'; readonly after: Version }
+  /** Divides the group. It is the only command of its entry, and needs cluster version 8. */
+  | CutCommand;
 
 /** Log time that passed between two entries, in whole milliseconds. It includes any credit for downtime. */
 export interface Elapsed {
@@ -58,7 +72,7 @@ export interface Elapsed {
 export interface EntryHeader {
   /** Annotates the entry's changes in the history, and decides nothing. */
   readonly wallMs: number;
-  /** The number of partitions. They share the history's budget, and a purge routes the owners of pages by it. */
+  /** The count at the proposer's latest cut. The partitions share the history's budget, and a purge routes the owners of pages by it. */
   readonly shares: number;
   /** The disk space that the fullest member can spare for history; undefined if all have ample space. */
   readonly spareBytes: number | undefined;
@@ -114,7 +128,10 @@ const kinds = [
   'execute-as',
   'execute-by',
   'execute-within',
+  'after-splits',
+  'cut',
 ] as const;
+type Kind = (typeof kinds)[number];
 /**
  * The cap on an entry's elapsed time: longer than any cluster lives, and small enough to keep the sum of all entries a
  * safe integer.
@@ -194,11 +211,14 @@ function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Ver
     else writer.u8(kinds.indexOf('open-session-as')).uint(logged.principal);
     return;
   }
+  if (logged.type === 'cut') return writeCut(writer.u8(kinds.indexOf('cut')), logged);
   const after = Math.min(logged.after, AFTER_MAX);
   if (logged.type === 'advance' || logged.type === 'recover') {
     writer.u8(kinds.indexOf(logged.type)).uint(after);
     return;
   }
+  const { splits = 0 } = logged;
+  if (splits > 0) writer.u8(kinds.indexOf('after-splits')).uint(splits);
   if (logged.principal !== undefined) {
     const { author, prefixes } = logged;
     const kind = author === undefined ? 'execute-as' : prefixes === undefined ? 'execute-by' : 'execute-within';
@@ -282,43 +302,7 @@ export function decodeBatch(payload: Uint8Array): Batch {
     const batch = {
       elapsedMs,
       outageMs: reader.uint(elapsedMs),
-      commands: reader.list(COMMANDS_MAX, (r): LoggedCommand => {
-        const tag = r.u8();
-        const type = kinds[tag];
-        // Kinds are only ever added, so an unknown one comes from a newer version.
-        if (type === undefined) throw new OtherFormat('a command in a log', tag, kinds.length - 1);
-        if (type === 'open-session') return { type };
-        if (type === 'open-session-as') return { type: 'open-session', principal: r.uint() };
-        const after = type === 'execute' ? 0 : r.uint(AFTER_MAX);
-        if (type === 'advance' || type === 'recover') return { type, after };
-        if (type === 'execute-as') {
-          const principal = r.uint();
-          return {
-            type: 'execute',
-            session: r.uint(),
-            floor: r.uint(),
-            after,
-            commands: readCommandBlock(r),
-            principal,
-          };
-        }
-        if (type === 'execute-within') {
-          const sender = { principal: r.uint(), author: r.text(AUTHOR_BYTES_MAX), prefixes: readPrefixes(r) };
-          return {
-            type: 'execute',
-            session: r.uint(),
-            floor: r.uint(),
-            after,
-            commands: readCommandBlock(r),
-            ...sender,
-          };
-        }
-        if (type === 'execute-by') {
-          const [principal, author, session, floor] = [r.uint(), r.text(AUTHOR_BYTES_MAX), r.uint(), r.uint()];
-          return { type: 'execute', session, floor, after, commands: readCommandBlock(r), principal, author };
-        }
-        return { type: 'execute', session: r.uint(), floor: r.uint(), after, commands: readCommandBlock(r) };
-      }),
+      commands: reader.list(COMMANDS_MAX, readLoggedCommand),
     };
     if (reader.remaining === 0) return batch;
     const bytes = reader.uint();
@@ -328,4 +312,57 @@ export function decodeBatch(payload: Uint8Array): Batch {
     const header = reader.remaining === 0 ? undefined : readFullEntryHeader(reader, batch.outageMs);
     return { elapsedMs, outageMs: batch.outageMs, commands: batch.commands, tombstoneBytesMax, expiredKeysMax, header };
   });
+}
+
+function readLoggedCommand(reader: Reader): LoggedCommand {
+  const kind = readLoggedKind(reader);
+  if (kind !== 'after-splits') return readLoggedBody(reader, kind);
+  const splits = reader.uint(SPLITS_MAX);
+  const inner = readLoggedKind(reader);
+  const logged = inner === 'after-splits' ? undefined : readLoggedBody(reader, inner);
+  if (logged?.type !== 'execute') throw new DecodeError(`splits before ${inner} in a log`);
+  return Object.assign(logged, { splits });
+}
+
+function readLoggedKind(reader: Reader): Kind {
+  const tag = reader.u8();
+  const kind = kinds[tag];
+  // Kinds are only ever added, so an unknown one comes from a newer version.
+  if (kind === undefined) throw new OtherFormat('a command in a log', tag, kinds.length - 1);
+  return kind;
+}
+
+function readLoggedBody(r: Reader, type: Exclude<Kind, 'after-splits'>): LoggedCommand {
+  if (type === 'open-session') return { type };
+  if (type === 'open-session-as') return { type: 'open-session', principal: r.uint() };
+  if (type === 'cut') return readCut(r);
+  const after = type === 'execute' ? 0 : r.uint(AFTER_MAX);
+  if (type === 'advance' || type === 'recover') return { type, after };
+  if (type === 'execute-as') {
+    const principal = r.uint();
+    return {
+      type: 'execute',
+      session: r.uint(),
+      floor: r.uint(),
+      after,
+      commands: readCommandBlock(r),
+      principal,
+    };
+  }
+  if (type === 'execute-within') {
+    const sender = { principal: r.uint(), author: r.text(AUTHOR_BYTES_MAX), prefixes: readPrefixes(r) };
+    return {
+      type: 'execute',
+      session: r.uint(),
+      floor: r.uint(),
+      after,
+      commands: readCommandBlock(r),
+      ...sender,
+    };
+  }
+  if (type === 'execute-by') {
+    const [principal, author, session, floor] = [r.uint(), r.text(AUTHOR_BYTES_MAX), r.uint(), r.uint()];
+    return { type: 'execute', session, floor, after, commands: readCommandBlock(r), principal, author };
+  }
+  return { type: 'execute', session: r.uint(), floor: r.uint(), after, commands: readCommandBlock(r) };
 }

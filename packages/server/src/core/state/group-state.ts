@@ -2,12 +2,16 @@
  * The applied state of one group, as a list of tables: its log position, its sessions, and the state machine. The
  * tables live in the state storage, overlaid by the changes since the last flush.
  *
+ * A cut is applied like any entry, and the next flush stores it. The state is out of use from then until it is reloaded.
+ *
  * Invariants: reads see every applied command; a flush writes a prefix of the applied entries, and their count, in one
- * transaction; log time never goes back.
+ * transaction; log time never goes back; a command is executed only under the splits by which it was routed.
  */
 import type { Answer, CommandOutcome, GroupId, GroupReply, Metrics, Query, Settings, Version } from '@kvorum/common';
 import { CommandCursor, OtherFormat } from '@kvorum/common';
-import { isStrictMode } from '@kvorum/common/internal';
+import { encodeAll, isStrictMode } from '@kvorum/common/internal';
+import { chainCodec, ZERO_BALLOT } from '@kvorum/consensus';
+import { mark } from '../support/marks.ts';
 import { checkSeal } from '../storage/sealed-record.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
@@ -16,15 +20,19 @@ import type { Batch, LoggedCommand } from './batch.ts';
 import { decodeBatch } from './batch.ts';
 import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
+import type { CutCommand } from './cut-command.ts';
+import type { Heir } from './division.ts';
 import { KeyValueMachine } from './key-value-machine.ts';
 import { EntryContext } from './entry-context.ts';
 import { Invariants } from './invariants.ts';
+import { hasNotSplitYet, hasSplitSince, isExemptFromSplits } from './other-splits.ts';
 import { ReadProbe } from './read-probe.ts';
 import { notAdmitted, Sessions } from './sessions.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
 import { encodeRecord, flushAll, GROUP_RECORD, SingleRecord, storedRecord } from './side-records.ts';
-import type { LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
+import type { Execution, LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
 import { MACHINE_RECORD } from './state-machine.ts';
+import { countsRecord, storedSplits } from './stored-counts.ts';
 
 /** The log position, revision and time of an applied state. */
 export interface Applied {
@@ -122,6 +130,9 @@ export class GroupState {
   #loadedRevision: Version = 0;
   /** Whether a replica snapshot is about to replace this state. Nothing more is flushed then. */
   #beingReplaced = false;
+  #splits = 0;
+  /** The cut that was applied last, until the state is reloaded. */
+  #cut: CutCommand | undefined;
 
   constructor(group: GroupId, storage: AppliedStateStorage, machine: StateMachine, options: StateOptions) {
     this.group = group;
@@ -140,6 +151,8 @@ export class GroupState {
     this.#sessions = new Sessions(this.#options.settings, this.#options.metrics, this.#place);
     this.#proof = new SingleRecord<Uint8Array | undefined>(this.#place, proofRecord, undefined);
     this.#tables = [this.#proof, this.machine, this.#position, this.#sessions];
+    this.#splits = storedSplits(this.#place);
+    this.#cut = undefined;
     this.#durableIndex = this.applied.index;
     this.unflushedLogBytes = 0;
     this.#loadedRevision = this.applied.revision;
@@ -148,6 +161,23 @@ export class GroupState {
 
   get applied(): Applied {
     return this.#position.value;
+  }
+
+  /** The number of cuts that the group and its ancestors have applied. @internal */
+  get splits(): number {
+    return this.#splits;
+  }
+
+  /** Whether a cut was applied, and the state has not been reloaded since. @internal */
+  get isCut(): boolean {
+    return this.#cut !== undefined;
+  }
+
+  /** The entry's cut, if it takes effect as the next entry: it is the group's next cut, and finds no intent. @internal */
+  cutIn({ commands }: Pick<Batch, 'commands'>): CutCommand | undefined {
+    const command = commands[0];
+    if (command?.type !== 'cut' || command.counts.length !== this.#splits + 2) return undefined;
+    return this.coordination?.intents.size === 0 ? command : undefined;
   }
 
   /** The sender's proof, if this state is a replica snapshot that the log has not recorded yet. */
@@ -200,6 +230,7 @@ export class GroupState {
   #beginEntry(index: number): void {
     this.invariants.moveTo(index);
     this.invariants.check(index === this.applied.index, 'entries are applied in order, and once');
+    this.invariants.check(!this.isCut, 'no entry follows a cut before the reload');
   }
 
   audit(invariants: Invariants): void {
@@ -260,6 +291,9 @@ export class GroupState {
         this.coordination?.history.trimmer.reset(this.#context.revision, 'recovered');
         this.coordination?.tables.indexes.distrustAll(this.#context.revision);
         return { type: 'revision' };
+      case 'cut':
+        this.#applyCut(logged);
+        return { type: 'revision' };
       case 'execute': {
         const { after, commands } = logged;
         this.#context.principal = logged.principal ?? 0;
@@ -276,28 +310,44 @@ export class GroupState {
     }
   }
 
+  /** The cut takes a revision, so a replica that has reached a revision of an heir has passed the cut. */
+  #applyCut(command: CutCommand): void {
+    this.#cut = this.cutIn({ commands: [command] });
+    if (this.#cut === undefined) return mark('split-cut-without-effect');
+    this.#splits += 1;
+    this.#context.nextRevision();
+  }
+
   #applyCommand(
     command: CommandCursor,
-    { session, floor, principal }: Extract<LoggedCommand, { type: 'execute' }>,
+    { session, floor, principal, splits = 0 }: Extract<LoggedCommand, { type: 'execute' }>,
     revision: Version,
     leaseMs: number,
   ): CommandOutcome {
-    if (session === 0) return outcomeOf(this.machine.apply(command, revision, this.#context));
+    if (session === 0) return outcomeOf(this.#execute(command, revision, splits));
     const { sequence } = command;
     const shareBytes = this.#context.header?.keptReplyBytesMax;
     const admission = this.#sessions.admit(session, sequence, floor, revision, leaseMs, principal, this.#context);
     switch (admission.type) {
       case 'execute': {
-        const execution = this.machine.apply(command, revision, this.#context);
+        const execution = this.#execute(command, revision, splits);
         if (execution.type !== 'not-executed') this.#sessions.remember(session, sequence, execution, shareBytes);
         if (isStrictMode() && execution.type !== 'not-executed') this.#checkRemembered(session, sequence);
         return outcomeOf(execution);
       }
       case 'done':
+        if (splits !== this.#splits) mark('split-reply-in-old-session');
         return admission.result;
       default:
         return { type: 'refused', ...notAdmitted[admission.type] };
     }
+  }
+
+  /** The session was asked first, so `wrong-group` proves that no attempt of the command has run, or ever will. */
+  #execute(command: CommandCursor, revision: Version, splits: number): Execution {
+    if (splits === this.#splits || isExemptFromSplits(command.type))
+      return this.machine.apply(command, revision, this.#context);
+    return { type: 'not-executed', ...(splits < this.#splits ? hasSplitSince : hasNotSplitYet)(this.group) };
   }
 
   #checkRemembered(session: number, sequence: number): void {
@@ -319,7 +369,22 @@ export class GroupState {
     const tables = this.#tables;
     this.unflushedLogBytes = 0;
     const flush = flushAll(tables, () => (this.#durableIndex = Math.max(this.#durableIndex, index)));
-    return { ...flush, isVoid: () => this.#beingReplaced || this.#tables !== tables };
+    const isVoid = (): boolean => this.#beingReplaced || this.#tables !== tables;
+    const cut = this.#cut;
+    if (cut === undefined) return { ...flush, isVoid };
+    const last = { ...flush, isVoid, cut: { recordsOf: (heir: Heir) => this.#recordsAtCut(cut, heir) } };
+    return last;
+  }
+
+  /** A child starts like a replica that has installed a replica snapshot of configuration 1, with no promise. */
+  *#recordsAtCut(cut: CutCommand, heir: Heir): Iterable<StateRecord> {
+    const members = cut.members[heir.division.heirs.indexOf(heir.group) - 1];
+    if (members !== undefined) {
+      const configuration = { number: 1, members, startIndex: this.applied.index };
+      yield installedRecord(encodeAll((writer) => chainCodec.writeProof(writer, { ...ZERO_BALLOT, configuration })));
+    }
+    yield* this.machine.recordsAtCut?.(heir) ?? [];
+    yield countsRecord(cut.counts);
   }
 
   /** Checks a record of a replica snapshot. Throws CorruptRecord if it is corrupt. */
@@ -329,9 +394,9 @@ export class GroupState {
     for (const table of this.#tables) table.checkRecord?.(record);
   }
 
-  /** Whether a replica snapshot is being installed, so that the storage may already hold another state. */
+  /** Whether a replica snapshot or a cut is being stored, so that the storage may already hold another state. */
   get isBeingReplaced(): boolean {
-    return this.#beingReplaced;
+    return this.#beingReplaced || this.#cut !== undefined;
   }
 
   /** Writes nothing more until `reload`. */
@@ -339,7 +404,7 @@ export class GroupState {
     this.#beingReplaced = true;
   }
 
-  /** Loads the replica snapshot that was installed into the storage. */
+  /** Loads the state that a replica snapshot or a cut has put into the storage. */
   reload(): void {
     this.#beingReplaced = false;
     this.machine.restore();
@@ -348,7 +413,7 @@ export class GroupState {
   }
 }
 
-function outcomeOf(execution: ReturnType<StateMachine['apply']>): CommandOutcome {
+function outcomeOf(execution: Execution): CommandOutcome {
   if (execution.type !== 'not-executed') return execution;
   return { ...execution, type: 'refused' };
 }

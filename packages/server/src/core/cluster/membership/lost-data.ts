@@ -77,11 +77,14 @@ export function lostBefore(layout: Layout, node: NodeId): LostData {
 
 /**
  * A data directory from before an upgrade cannot tell that replicas have moved since. Recovery covers all groups once
- * that is possible.
+ * that is possible. Nor can a stale layout tell of a split, in whose groups the node may have voted too.
  */
 export function learningUnder(layout: Layout, former: Layout, learning: readonly GroupId[]): readonly GroupId[] {
   const isUpgrade = !hasRule(former, 'changes') && hasRule(layout, 'changes');
-  return isUpgrade && learning.length > 0 ? layout.groups.map(({ id }) => id) : learning;
+  if (learning.length === 0) return learning;
+  if (isUpgrade) return layout.groups.map(({ id }) => id);
+  const children = layout.groups.slice(former.groups.length);
+  return children.length === 0 ? learning : [...learning, ...children.map(({ id }) => id)];
 }
 
 /** The two records to persist in one write after a loss. */

@@ -18,6 +18,8 @@
  *    attempts are ordered, but each prepare that waits is followed by growing strides of prepares that do not. At a
  *    conflict it drops its intents in the later groups, and waits there. So it too waits only while it holds no later
  *    group.
+ * 8. All its commands name the splits of the client's request. A group that is about to split, or has, refuses its
+ *    prepare, and the client retries until home has split too.
  *
  * The client could save a round of consensus by sending the prepares itself. But the servers would then have to trust
  * it, and would need a second protocol for clients that die.
@@ -49,7 +51,7 @@ import type {
   TransactionOutcome,
   Verdict,
 } from '@kvorum/common/internal';
-import { extended, NARROW, reasonOf } from '@kvorum/common/internal';
+import { extended, layoutAfter, NARROW, reasonOf } from '@kvorum/common/internal';
 import { mark } from '../../support/marks.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { nodeRequest, soleOutcome } from '../../messages/sole-command.ts';
@@ -117,7 +119,8 @@ export class Coordination {
   ) {
     this.#dependencies = dependencies;
     this.#transaction = transaction;
-    this.#shares = divide(dependencies.host.layout(), home.group, transaction.command);
+    const layout = layoutAfter(dependencies.host.layout(), transaction.request.splits ?? 0);
+    this.#shares = divide(layout, home.group, transaction.command);
     this.#home = home;
     this.#done = done;
   }
@@ -212,7 +215,7 @@ export class Coordination {
   /** A prepare is never sent again. If its reply is lost, the participant resolves the intent. */
   #prepare(share: Share, ageMs: number | undefined, done: (problem?: Problem) => void): void {
     const { group, checks, operations } = share;
-    const { after } = this.#transaction.request;
+    const { after, splits } = this.#transaction.request;
     // A prepare that names a reservation waits for none.
     const hasIntents = this.#votes.size > 0;
     const reservation = hasIntents ? this.#reservation() : this.#transaction.request.reservation;
@@ -228,7 +231,7 @@ export class Coordination {
       checks,
       operations,
     } as const;
-    const plain = nodeRequest(group, command, after);
+    const plain = nodeRequest(group, command, after, splits);
     const request = reservation === undefined ? plain : extended(plain, { reservation });
     this.#dependencies.host.sendToLeader(onBehalfOf(this.#transaction.request, request), {
       reply: (reply) => {
@@ -248,7 +251,9 @@ export class Coordination {
     const votes = others.map((share) => this.#votes.get(share.group) as Vote);
     const intents = votes.map(({ intent }) => intent);
     if (this.#kind === 'netted' && intentUses === undefined)
-      return askIntentUses(host, intents, (uses) => ('code' in uses ? this.#abort(uses) : this.#decide(uses)));
+      return askIntentUses(host, intents, this.#transaction.request.splits, (uses) =>
+        'code' in uses ? this.#abort(uses) : this.#decide(uses),
+      );
     const outcome = mergeOutcomes(
       votes.map((vote) => vote.outcome),
       withoutHome(owners),
@@ -334,7 +339,7 @@ export class Coordination {
     for (const share of this.#shares.shares) {
       const keys = keysOf(share);
       const command = { type: 'reserve', key: keys[0] as Uint8Array, reads: [], writes: keys } as const;
-      this.#dependencies.host.sendToLeader(extended(nodeRequest(share.group, command), sender), {
+      this.#dependencies.host.sendToLeader(extended(nodeRequest(share.group, command, 0, request.splits), sender), {
         reply: () => {
           left -= 1;
           if (left === 0) this.attempt();
@@ -390,6 +395,7 @@ export function voteIn(result: CommandOutcome, { group }: Pick<Share, 'group'>):
   if (result.type === 'verdict' && result.intents[0]?.group === group)
     return { outcome: result.outcome, intent: result.intents[0], timeMs: result.timeMs };
   if (result.type === 'refused' && ['conflict', 'busy', 'too-large', 'forbidden'].includes(result.code)) return result;
+  if (result.type === 'refused' && result.code === 'wrong-group') return { code: 'busy', message: result.message };
   const reason = result.type === 'refused' ? result.message : 'its reply is malformed';
   return { code: 'unavailable', message: `group ${group} did not vote on the transaction: ${reason}` };
 }

@@ -17,6 +17,7 @@ export interface DecideRequest extends ExecuteRequest {
 export function askIntentUses(
   host: TransactionHost,
   intents: readonly IntentId[],
+  splits: number | undefined,
   done: (uses: GroupUse[] | Problem) => void,
   uses: GroupUse[] = [],
 ): void {
@@ -24,14 +25,14 @@ export function askIntentUses(
   const { group, revision: intent } = intents[0];
   const query = { type: 'quota-use', key: NO_KEY, epoch: host.layout().epoch, isExact: false, intent } as const;
   host.sendToLeader(
-    { type: 'read', group, query },
+    { type: 'read', group, splits, query },
     {
       reply: (answer) => {
         if (answer.type !== 'quota-use')
           return done({ code: 'unavailable', message: `group ${group} did not report the use of its quotas` });
         const isCounted = answer.uses.every((use) => use.isCounted);
         if (isCounted) uses.push(...answer.uses);
-        askIntentUses(host, isCounted ? intents.slice(1) : intents, done, uses);
+        askIntentUses(host, isCounted ? intents.slice(1) : intents, splits, done, uses);
       },
     },
   );

@@ -18,6 +18,7 @@
  *    transaction begins after the last finish.
  * 7. A transaction times out if its client is silent or takes too long, and its parts are dropped. If home's leader
  *    fails, the participants resolve their parts.
+ * 8. A split ends the transaction too, unless it is being decided, because no group can split while it has a part.
  *
  * Parts do not count against a group's limit on intents, so they crowd out no other transaction. Home bounds them by
  * the smallest memory budget of the nodes instead. Quotas judge their sum before the decision.
@@ -29,7 +30,7 @@
 import type { CommandResult, ExecuteRequest, GroupId, GroupReply, Problem, Served, Version } from '@kvorum/common';
 import { encodeCommands, groupOfKey, NO_KEY, TRANSACTION_PARTITIONS_MAX } from '@kvorum/common';
 import type { EndPartsCommand, GroupUse, IntentId, PartCommand } from '@kvorum/common/internal';
-import { isSlackCheck, showSize, TRANSACTION_PARTS_MAX } from '@kvorum/common/internal';
+import { isSlackCheck, layoutAfter, showSize, splitsOf, TRANSACTION_PARTS_MAX } from '@kvorum/common/internal';
 import { mark } from '../../support/marks.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { nodeRequest, soleCommand, soleOutcome } from '../../messages/sole-command.ts';
@@ -49,6 +50,7 @@ const STEP_BYTES = 128;
 export class LargeCoordination {
   readonly #dependencies: CoordinationDependencies;
   readonly #home: GroupReplica;
+  readonly #splits: number;
   readonly #onEnded: () => void;
   readonly #startMs: number;
   readonly #intents: IntentId[] = [];
@@ -65,9 +67,10 @@ export class LargeCoordination {
   #idleRounds = 0;
   #isEnding = false;
 
-  constructor(dependencies: CoordinationDependencies, home: GroupReplica, onEnded: () => void) {
+  constructor(dependencies: CoordinationDependencies, home: GroupReplica, splits: number, onEnded: () => void) {
     this.#dependencies = dependencies;
     this.#home = home;
+    this.#splits = splits;
     this.#onEnded = onEnded;
     this.#startMs = dependencies.host.clock.monotonicMs();
   }
@@ -80,12 +83,17 @@ export class LargeCoordination {
     return this.#dependencies.host.replicas.get(this.#home.group) === this.#home;
   }
 
-  /** Aborts a transaction that is idle or too old, or whose home no longer serves (rule 7). */
+  #isOutdated(): boolean {
+    return splitsOf(this.#dependencies.host.layout()) > this.#splits;
+  }
+
+  /** Aborts a transaction that is idle or too old, or whose home no longer serves or is to split (rules 7 and 8). */
   onHeartbeatRound(): void {
     this.#rounds += 1;
     if (this.#running !== undefined || this.#isEnding) return;
     this.#idleRounds += 1;
-    if (this.#idleRounds > IDLE_ROUNDS_MAX || this.#rounds > ROUNDS_MAX || !this.#home.serves) this.#abort();
+    const isOverdue = this.#idleRounds > IDLE_ROUNDS_MAX || this.#rounds > ROUNDS_MAX;
+    if (isOverdue || !this.#home.serves || this.#isOutdated()) this.#abort();
   }
 
   /** Returns false, and does not answer, if the request does not continue the transaction. */
@@ -137,7 +145,7 @@ export class LargeCoordination {
   #prepare(request: ExecuteRequest, part: PartCommand): void {
     const { host, finisher } = this.#dependencies;
     const { key, number, checks, operations } = part;
-    const group = groupOfKey(host.layout(), key);
+    const group = groupOfKey(layoutAfter(host.layout(), this.#splits), key);
     const bytes = this.#bytes + request.commands.weight + STEP_BYTES * (checks.length + operations.length);
     const limit = this.#limitExceededBy(group, bytes);
     if (limit !== undefined) return this.#fail({ code: 'too-large', message: `the transaction exceeds ${limit}` });
@@ -167,7 +175,8 @@ export class LargeCoordination {
       });
     };
     const onLateReply = lateVoteHandler(finisher, group);
-    host.sendToLeader(onBehalfOf(request, nodeRequest(group, command, request.after)), { reply, onLateReply });
+    const prepare = nodeRequest(group, command, request.after, request.splits);
+    host.sendToLeader(onBehalfOf(request, prepare), { reply, onLateReply });
   }
 
   #limitExceededBy(group: GroupId, bytes: number): string | undefined {
@@ -185,7 +194,9 @@ export class LargeCoordination {
     const { host } = this.#dependencies;
     if (!this.#owners.areKnown) return this.#fail(NO_OWNER);
     if (host.layout().quotas === undefined) return this.#decide(request, undefined);
-    askIntentUses(host, this.#intents, (uses) => ('code' in uses ? this.#fail(uses) : this.#decide(request, uses)));
+    askIntentUses(host, this.#intents, request.splits, (uses) =>
+      'code' in uses ? this.#fail(uses) : this.#decide(request, uses),
+    );
   }
 
   /** Rule 4. */

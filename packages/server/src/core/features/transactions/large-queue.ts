@@ -45,7 +45,8 @@ export class LargeQueue {
 
   take(home: GroupReplica, request: ExecuteRequest, waiter: Waiter): void {
     const command = soleCommand(request)?.decode() as PartCommand | EndPartsCommand;
-    const name = `${request.principal ?? 0} ${request.reservation ?? 0}`;
+    const { principal = 0, reservation = 0, splits = 0 } = request;
+    const name = `${principal} ${reservation} ${splits}`;
     if (command.type === 'part' && command.number === 0 && this.#running?.name !== name) {
       if (this.#waiting.size >= WAITING_MAX && !this.#waiting.has(name))
         return waiter.reply(refusal('busy', 'too many large transactions are waiting; retry later'));
@@ -55,7 +56,7 @@ export class LargeQueue {
       this.#waiting.delete(name);
       this.#running = {
         name,
-        coordination: new LargeCoordination(this.#dependencies, home, () => {
+        coordination: new LargeCoordination(this.#dependencies, home, splits, () => {
           this.#running = undefined;
         }),
       };

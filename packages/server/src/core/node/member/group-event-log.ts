@@ -123,6 +123,8 @@ export class GroupEventLog {
         const message = `group ${group} has configuration ${number}: ${members.map(nodeName).join(', ')}`;
         return this.#logger.info(message, { event: 'group.reconfigured', group });
       }
+      case 'split':
+        return add('info', (groups) => `has split ${groups}`);
       case 'applied':
       case 'standing':
       case 'heartbeat-changed':

@@ -10,6 +10,7 @@ import type { ClusterSnapshots } from '../../features/snapshots/cluster-snapshot
 import type { WatchHub } from '../../features/watch/watch-hub.ts';
 import type { Flusher } from '../../replication/flush/flusher.ts';
 import type { ReplicaEvent } from '../../replication/replication-protocol.ts';
+import type { ReplicaSet } from '../../replication/replica-set.ts';
 import type { SnapshotReceiver } from '../../replication/transfer/snapshot-receiver.ts';
 import type { SnapshotSender } from '../../replication/transfer/snapshot-sender.ts';
 import type { Exports } from '../../requests/exports.ts';
@@ -36,6 +37,7 @@ interface EventHandlers {
   readonly loop: NodeLoop;
   readonly receiver: SnapshotReceiver;
   readonly sender: SnapshotSender;
+  readonly set: ReplicaSet;
   readonly snapshots: ClusterSnapshots;
   readonly watches: WatchHub;
 }
@@ -101,12 +103,17 @@ export class ReplicaEvents {
         // The entries that the replica received in this step are not durable yet.
         this.#ports.clock.defer(() => loop.whenCommitted(() => this.#options.onLearnt([group])));
         return;
+      case 'split':
+        this.#handlers.set.onSplit();
+        break;
       case 'retention-exceeded':
         measures.retentionExceeded.add(1);
         break;
       case 'snapshot-needed':
         // A transfer that cannot be written would only pin the sender's tables and logs. The leader offers it again.
         if (this.#ports.logStorage.isFull) return;
+        // The snapshot would be refused until the replica has made its cut.
+        if (this.#handlers.set.replicas.get(group)?.cuts?.isWaiting === true) return;
         if (receiver.fetch(group, event.from, event.atLeast)) eventLog.tell(group, event);
         return;
     }

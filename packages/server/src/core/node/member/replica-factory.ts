@@ -84,7 +84,7 @@ export class ReplicaFactory {
         isObserved: () => watches.isWatched(group),
         shouldPaceExpiry: () => diskGuard.shouldPaceDeletes(group),
         spareForHistory: () => diskGuard.spareForHistory(group),
-        historyShares: () => historySharesOf(this.#host.layout()),
+        historyShares: () => this.#countOf(group),
         header: (downtime) => this.#headerOf(replica, downtime),
         countsDowntime: () => supports(this.#host.layout(), 'downtimeCredits'),
         wallMs: () => clock.wallMs(),
@@ -121,7 +121,7 @@ export class ReplicaFactory {
     const { keptReplyBytesMax, sessionBytesMax } = this.#host.budgets.limitsOf(group) ?? {};
     return {
       wallMs: Math.max(0, Math.floor(this.#ports.clock.wallMs())),
-      shares: historySharesOf(layout),
+      shares: this.#countOf(group),
       spareBytes: this.#host.diskGuard.spareForHistory(group),
       clusterVersion: clusterVersionOf(layout),
       term: supports(layout, 'downtimeCredits') ? number : undefined,
@@ -133,9 +133,10 @@ export class ReplicaFactory {
       ignoresTags: layout.routing === 'key' ? true : undefined,
     };
   }
-}
 
-/** The number of groups that share the history's budget. */
-function historySharesOf(layout: Layout): number {
-  return layout.groups.length - 1;
+  /** The number of groups that share the history's budget: the count at the replica's latest cut. */
+  #countOf(group: GroupId): number {
+    const { formerCounts, groups } = this.#host.layout();
+    return formerCounts?.[this.#host.replicas.get(group)?.splits ?? 0] ?? groups.length - 1;
+  }
 }

@@ -66,9 +66,10 @@ export class RoundDelivery {
       // Only Sequence Paxos can object to a leader. The other protocols replace one that seems silent.
       if (unwanted !== undefined && replica.protocol.name !== METADATA_PROTOCOL)
         answers = new Map([...answers].filter(([member]) => member !== unwanted));
-      // An elected replica that needs a snapshot would block its group until it has one, so it lets another member
-      // start an election.
-      const isUnfit = (disk.isBlocked && !disk.leadsReadOnly(replica)) || receiver.isAwaited(group);
+      // An elected replica that needs a snapshot or shadows would block its group until it has them, so it lets another
+      // member start an election.
+      const lacksState = receiver.isAwaited(group) || replica.cuts?.isWaiting === true;
+      const isUnfit = (disk.isBlocked && !disk.leadsReadOnly(replica)) || lacksState;
       replica.onHeartbeatRound(answers, isUnfit, nowMs, delayed, unwanted);
     }
   }
@@ -82,6 +83,6 @@ export class RoundDelivery {
   #isCatchingUp(): boolean {
     const { learning, receiver, replicas } = this.#host;
     if (!learning.isEmpty || receiver.isFetching) return true;
-    return [...replicas.values()].some(({ applied }) => applied?.isBehind === true);
+    return [...replicas.values()].some(({ applied, cuts }) => applied?.isBehind === true || cuts?.isWaiting === true);
   }
 }

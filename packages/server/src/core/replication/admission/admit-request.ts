@@ -2,8 +2,9 @@
  * The order in which a request passes the stages between the router and a replica's step. Each stage may answer it or
  * hold it, and otherwise calls the next one. A stage that has held a request resumes it after itself. Stateless.
  */
-import type { ExecuteRequest, GroupRequest, OperationType } from '@kvorum/common';
+import type { ExecuteRequest, GroupRequest, OperationType, Problem } from '@kvorum/common';
 import { operationsIn } from '@kvorum/common';
+import { refusal } from '../../messages/replies.ts';
 import type { Waiter } from '../../messages/waiter.ts';
 import type { DiskGuard } from './disk-guard.ts';
 import type { GuardedReplica } from './guarded-replica.ts';
@@ -25,12 +26,14 @@ interface NodeStages<Replica> {
 interface StagedReplica extends GuardedReplica {
   readonly reservations: Reservations | undefined;
   readonly intentWaits: IntentWaits | undefined;
+  readonly cuts: { judge(request: ExecuteRequest, type?: OperationType): 'outdated' | Problem | undefined } | undefined;
   operations: number;
   enqueue(request: GroupRequest, waiter: Waiter): void;
 }
 
 /**
- * 1. The coordinator takes a transaction across groups, and a participant's inquiry about one.
+ * 1. A split refuses an early write, and lets an outdated one skip the stages, because it will not be executed. The
+ *    coordinator then takes a transaction across groups, and a participant's inquiry about one.
  *
  * `type` is the command type that validation has read. The coordinator's own requests come without it, and so pass.
  */
@@ -42,6 +45,9 @@ export function admitRequest<Replica extends StagedReplica>(
   type?: OperationType,
 ): void {
   if (request.type === 'execute') {
+    const verdict = replica.cuts?.judge(request, type);
+    if (verdict === 'outdated') return replica.enqueue(request, waiter);
+    if (verdict !== undefined) return waiter.reply(refusal(verdict.code, verdict.message));
     const { transactions } = stages;
     if (type === 'distributed') return transactions.start(replica, request, waiter);
     if (type === 'part' || type === 'end-parts') return transactions.large.take(replica, request, waiter);

@@ -18,6 +18,7 @@ import {
 } from '@kvorum/common';
 import { keepsLayoutReadable, storedLayout } from '../../layout/replicated-layout.ts';
 import { decodeBatch } from '../../state/batch.ts';
+import type { CutCommand } from '../../state/cut-command.ts';
 import { GroupState } from '../../state/group-state.ts';
 import type { AppliedStateStorage, StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord, UnknownFormat } from '../../storage/storage-ports.ts';
@@ -42,7 +43,9 @@ const COUNTER_MAX = 2 ** 52 + 2 ** 51;
 /** Throws a DecodeError unless every command of the entry can be applied. */
 export function checkEntry(group: GroupId, payload: Uint8Array): void {
   if (payload.length > BYTES_MAX) throw new DecodeError(`a log entry of ${payload.length} bytes`);
-  for (const logged of decodeBatch(payload).commands) {
+  const { commands } = decodeBatch(payload);
+  for (const logged of commands) {
+    if (logged.type === 'cut') checkCut(group, logged, commands.length);
     if (logged.type !== 'execute') continue;
     for (const command = new CommandCursor(logged.commands); command.next();) {
       if (isBasicType(command.type)) checkKey(command);
@@ -51,6 +54,12 @@ export function checkEntry(group: GroupId, payload: Uint8Array): void {
         throw new DecodeError('a command that stores an unreadable layout');
     }
   }
+}
+
+function checkCut(group: GroupId, { counts }: CutCommand, commandsInEntry: number): void {
+  if (commandsInEntry > 1) throw new DecodeError('a cut that shares its entry');
+  if (group === METADATA_GROUP || group > (counts.at(-2) as number))
+    throw new DecodeError(`a cut in group ${group}, which is no parent`);
 }
 
 function checkKey(command: CommandCursor): void {

@@ -7,9 +7,9 @@
  *
  * State: the open batch, batches that await their read index, confirmed batches, local reads, and reads that wait for a
  * tick or a snapshot.
- * Invariants: a read is never served from a state older than its read index or minimum revision; an admitted read
- * counts against `pendingReadsPerGroupMax` until it finishes, which it does once; a read whose destination is over
- * budget is refused without being read.
+ * Invariants: a read is never served from a state older than its read index or minimum revision, or from one with other
+ * splits; an admitted read counts against `pendingReadsPerGroupMax` until it finishes, which it does once; a read whose
+ * destination is over budget is refused without being read.
  */
 import type {
   GetBlock,
@@ -31,6 +31,7 @@ import { readerOfNode } from '../../messages/reader-id.ts';
 import type { ReplySink } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
 import type { GroupState } from '../../state/group-state.ts';
+import { hasNotSplitYet, hasSplitSince } from '../../state/other-splits.ts';
 import type { LogTime, QueryTime } from '../../state/state-machine.ts';
 import { COLD, isWarm } from '../../storage/cold-read.ts';
 import type { Prefetcher } from '../../storage/prefetcher.ts';
@@ -320,6 +321,7 @@ export class ReadQueue {
     if (request === undefined || !('query' in request)) this.#finish(read);
     else if (budget?.hasRoom() === false) this.#finish(read, OVER_BUDGET);
     else if (this.#state.isBeingReplaced) this.#displacedReads.push(read);
+    else if ((request.splits ?? 0) !== this.#state.splits) this.#finish(read, this.#refusalOfOtherSplits(request));
     else {
       const now = this.#timeFor(read);
       const reply = prefetcher.read(() => this.#replyTo(request.query, this.#sink.served(), now));
@@ -336,6 +338,12 @@ export class ReadQueue {
       return REPLY_BYTES + bytes;
     }
     return 0;
+  }
+
+  /** Another member may have made the cut that a local read needs. */
+  #refusalOfOtherSplits({ type, group, splits = 0 }: GroupRequest): GroupReply {
+    const { code, message } = splits < this.#state.splits ? hasSplitSince(group) : hasNotSplitYet(group);
+    return refusal(code === 'busy' && type === 'local-read' ? 'unavailable' : code, message);
   }
 
   /**

@@ -23,6 +23,7 @@ export const FORECAST_KEY_BYTES_MAX = 2048;
 
 export class RenewalForecast {
   readonly #leases: Pick<LeaseTable, 'get'>;
+  readonly #splits: number;
   #leaseMs: number;
   /** The deadlines that the foreseen renewals have set. */
   readonly #deadlines = new Map<LeaseId, number>();
@@ -32,8 +33,9 @@ export class RenewalForecast {
   #mayAllHaveEnded = false;
 
   /** Starts from an applied state, which may go on to apply the entries that were read. */
-  constructor(leases: Pick<LeaseTable, 'get'>, leaseMs: number) {
+  constructor(leases: Pick<LeaseTable, 'get'>, leaseMs: number, splits = 0) {
     this.#leases = leases;
+    this.#splits = splits;
     this.#leaseMs = leaseMs;
   }
 
@@ -43,13 +45,14 @@ export class RenewalForecast {
     const [first] = requests;
     const result = first?.type === 'execute' && isBareRenewal(first) ? this.#renew(first) : undefined;
     for (const request of requests) {
-      if (request.type === 'recover') this.#mayAllHaveEnded = true;
+      if (request.type === 'recover' || request.type === 'cut') this.#mayAllHaveEnded = true;
       for (const command of coordinationCommandsOf(request)) this.#noteEffect(command);
     }
     return result;
   }
 
   #renew(request: Execute): CommandResult | undefined {
+    if ((request.splits ?? 0) !== this.#splits) return undefined;
     const ids = leasesRenewedBy(request);
     if (!ids.every((id) => this.#isCertain(id))) return undefined;
     const found = ids.map((id) => this.#leases.get(id));
