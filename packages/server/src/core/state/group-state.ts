@@ -21,7 +21,7 @@ import { decodeBatch } from './batch.ts';
 import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
 import type { CutCommand } from './cut-command.ts';
-import type { Heir } from './division.ts';
+import type { CutFlush, Heir } from './division.ts';
 import { KeyValueMachine } from './key-value-machine.ts';
 import { EntryContext } from './entry-context.ts';
 import { Invariants } from './invariants.ts';
@@ -372,7 +372,7 @@ export class GroupState {
     const isVoid = (): boolean => this.#beingReplaced || this.#tables !== tables;
     const cut = this.#cut;
     if (cut === undefined) return { ...flush, isVoid };
-    const last = { ...flush, isVoid, cut: { recordsOf: (heir: Heir) => this.#recordsAtCut(cut, heir) } };
+    const last: CutFlush = { ...flush, isVoid, cut: { recordsOf: (heir) => this.#recordsAtCut(cut, heir) } };
     return last;
   }
 

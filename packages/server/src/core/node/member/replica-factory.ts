@@ -21,6 +21,7 @@ import type { NodeServices } from '../../replication/node-services.ts';
 import { noServices } from '../../replication/node-services.ts';
 import type { ReadScheduler } from '../../replication/reads/read-scheduler.ts';
 import { UnknownProtocol } from '../../replication/replication-protocol.ts';
+import type { Shadows } from '../../replication/split/shadows.ts';
 import type { WorkBudget } from '../../replication/work-budget.ts';
 import type { EntryHeader } from '../../state/batch.ts';
 import { uncreditedWarning } from '../uncredited-warning.ts';
@@ -40,6 +41,7 @@ interface FactoryHost {
   readonly loop: NodeLoop;
   readonly memoryGuard: MemoryGuard;
   readonly readScheduler: ReadScheduler;
+  readonly shadows: Shadows;
   readonly watches: WatchHub;
   readonly workBudget: WorkBudget;
   layout(): Layout;
@@ -85,6 +87,7 @@ export class ReplicaFactory {
         shouldPaceExpiry: () => diskGuard.shouldPaceDeletes(group),
         spareForHistory: () => diskGuard.spareForHistory(group),
         historyShares: () => this.#countOf(group),
+        prepareCut: (counts) => this.#host.shadows.prepareCut(group, counts),
         header: (downtime) => this.#headerOf(replica, downtime),
         countsDowntime: () => supports(this.#host.layout(), 'downtimeCredits'),
         wallMs: () => clock.wallMs(),

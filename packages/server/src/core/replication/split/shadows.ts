@@ -39,8 +39,6 @@ export interface ShadowHost {
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   readonly flusher: Pick<Flusher, 'runBetweenFlushes'>;
   layout(): Layout;
-  /** The number of splits that the replica has passed. */
-  splitsOf(replica: GroupReplica): number;
   /** The groups whose replica is closed and not deleted yet. */
   leftovers(): readonly GroupId[];
   wake(group: GroupId): void;
@@ -127,7 +125,7 @@ export class Shadows {
     const layout = this.#host.layout();
     const planned = plannedCountsOf(layout);
     const counts = planned ?? countsOf(layout);
-    const behind = this.#dataReplicas().filter((replica) => this.#host.splitsOf(replica) < counts.length - 1);
+    const behind = this.#dataReplicas().filter((replica) => replica.splits < counts.length - 1);
     if (planned === undefined && behind.length === 0) return undefined;
     const isReady = behind.every(({ group }) => this.isReady(group, counts));
     const copiedBytes = behind.reduce((sum, { group }) => sum + (this.#progressOf(group)?.copiedBytes ?? 0), 0);
@@ -260,7 +258,7 @@ export class Shadows {
     const layout = this.#host.layout();
     const planned = plannedCountsOf(layout);
     const counts = planned ?? countsOf(layout);
-    const splits = this.#host.splitsOf(replica);
+    const { splits } = replica;
     // A child that is still empty has not even passed the split that made it.
     if (splits >= counts.length - 1 || replica.group > (counts[splits] as number)) return undefined;
     const isInPreparation = planned !== undefined && splits === planned.length - 2;

@@ -51,7 +51,6 @@ export function wireReplication({ ports, options, loop }: Wiring, shared: Shared
   const shadows: Shadows = new Shadows(ports, {
     ...shared,
     flusher,
-    splitsOf: () => 0,
     leftovers: () => set.leftovers,
     wake: (group) => loop.wake(group),
   });
