@@ -46,6 +46,7 @@ export class DirectReads {
     const replica = groups.replicas.get(group);
     if (replica?.serves !== true || replica.logState === undefined) return undefined;
     const splits = splitsOf(groups.layout);
+    if (replica.splits !== splits) return undefined;
     const request: GroupRequest = { type: 'read', group, splits, query: { type: 'get', key } };
     if (!this.#host.access.allows(this.#credential, { type: 'group', forward: false, request })) return undefined;
     if (groups.router.check(request) !== undefined) return undefined;
