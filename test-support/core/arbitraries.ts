@@ -331,6 +331,7 @@ const query = fc.oneof(
     version: optional(uint),
     changesMax: uint,
     isDetailed: optional(fc.constant(true)),
+    heir: optional(fc.integer({ min: 1, max: 1024 })),
   }),
   tagged('lock-state', { key: bytes, token: uint }),
   tagged('lock-list', { key: bytes, end: expected, locksMax: uint }),
@@ -446,6 +447,7 @@ export const groupReply: fc.Arbitrary<GroupReply> = fc.oneof(
       }),
     ),
     next: optional(position),
+    inherited: optional(fc.record({ parent: fc.nat(1024), firstSegment: uint, revision: uint, timeMs: uint })),
     served,
   }),
   tagged('lock-state', {

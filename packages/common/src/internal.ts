@@ -84,6 +84,7 @@ export type {
   HistoryPosition,
   HistoryQuery,
   HistorySetCommand,
+  InheritedHistory,
   PastChange,
 } from './key-value/history.ts';
 export {
@@ -93,7 +94,9 @@ export {
   pastKinds,
   READ_HISTORY_POLICY,
   readHistoryPolicy,
+  readInheritedHistory,
   writeHistoryPolicy,
+  writeInheritedHistory,
 } from './key-value/history.ts';
 export type { ChangeDetails, HistoryOmission, HistoryReach, PastExpiry } from './key-value/history-details.ts';
 export { NEVER, readOmissions, readPastExpiry, writeOmissions, writePastExpiry } from './key-value/history-details.ts';

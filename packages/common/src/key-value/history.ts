@@ -1,5 +1,6 @@
 /** The query for a page of a group's past changes, and the commands that change how many of them the group keeps. */
 import type { Reader, Writer } from '../encoding/codec.ts';
+import type { GroupId } from '../ids.ts';
 import {
   HISTORY_AGE_MS_DEFAULT,
   HISTORY_AGE_MS_MAX,
@@ -8,6 +9,7 @@ import {
   HISTORY_BYTES_MAX,
   HISTORY_PREFIX_BYTES_MAX,
   HISTORY_PREFIXES_MAX,
+  PARTITIONS_MAX,
 } from '../settings/limits.ts';
 import type { AnswerDefinition, CommandDefinition, Definition, Problem, ResultDefinition } from './definitions.ts';
 import { countProblem, integerProblem, keylessProblem, rangeProblem, rangeScope, tooLarge } from './definitions.ts';
@@ -55,6 +57,18 @@ export interface HistoryQuery {
   readonly isDetailed?: true | undefined;
   /** With `isDetailed`, also asks for the deadlines and the log time. Needs cluster version 8. */
   readonly hasDeadlines?: true | undefined;
+  /** Asks for the keys of this descendant in place of the group's own. Needs cluster version 8. */
+  readonly heir?: GroupId | undefined;
+}
+
+/** The part of a child's history that precedes its split, and that the parent stores. @internal */
+export interface InheritedHistory {
+  readonly parent: GroupId;
+  /** The first segment that the child stores itself. */
+  readonly firstSegment: number;
+  /** No inherited change has a higher revision, or a later time. */
+  readonly revision: Version;
+  readonly timeMs: number;
 }
 
 /** @internal */
@@ -84,6 +98,8 @@ export interface HistoryAnswer {
   readonly reach?: HistoryReach | undefined;
   /** The group's log time. Present if the query asks for deadlines, which the details then have. */
   readonly logMs?: number | undefined;
+  /** Present if the history continues at the parent. `reach` then holds only as far as the parent's does. */
+  readonly inherited?: InheritedHistory | undefined;
 }
 
 /** How much history a group keeps. @internal */
@@ -159,19 +175,24 @@ export const historyQuery: Definition<HistoryQuery> = {
   tag: 6,
   metricLabel: 'scan',
   scope: rangeScope,
-  write: (writer, { end, before, sinceWallMs, version, changesMax, isDetailed, hasDeadlines }) => {
+  write: (writer, { end, before, sinceWallMs, version, changesMax, isDetailed, hasDeadlines, heir }) => {
     writeOptionalBytes(writer, end);
-    writeOptionalPosition(writer, before, { isDetailed, hasDeadlines });
+    writeOptionalPosition(writer, before, { isDetailed, hasDeadlines }, heir !== undefined);
+    if (heir !== undefined) writer.uint(heir);
     writeOptionalUint(writer.uint(sinceWallMs), version);
     writer.uint(changesMax);
   },
   read: (reader, key) => {
     const end = readOptionalBytes(reader);
-    const [before, detail] = readOptionalPosition(reader);
+    const [before, detail, hasHeir] = readOptionalPosition(reader);
+    const heir = hasHeir && { heir: reader.uint(PARTITIONS_MAX) };
     const [sinceWallMs, version, changesMax] = [reader.uint(), readOptionalUint(reader), reader.uint()];
-    return { type: 'history', key, end, before, sinceWallMs, version, changesMax, ...detail };
+    return { type: 'history', key, end, before, sinceWallMs, version, changesMax, ...detail, ...heir };
   },
-  requiredFeature: ({ isDetailed, hasDeadlines }) => (isDetailed && hasDeadlines ? 'pastDeadlines' : undefined),
+  requiredFeature: ({ isDetailed, hasDeadlines, heir }) => {
+    if (heir !== undefined) return 'splits';
+    return isDetailed && hasDeadlines ? 'pastDeadlines' : undefined;
+  },
   problem: (query, limits) =>
     rangeProblem(query, limits) ??
     integerProblem('the number of changes in a page', query.changesMax, 1, PAGE_KEYS_MAX),
@@ -185,9 +206,10 @@ export function pastChangeBytes({ key, author, value, previous }: PastChange): n
 }
 
 export const historyAnswer: AnswerDefinition<HistoryAnswer> = {
-  write: (writer, { changes, next, reach, logMs }) => {
+  write: (writer, { changes, next, reach, logMs, inherited }) => {
     const detail = { isDetailed: reach !== undefined || undefined, hasDeadlines: logMs !== undefined || undefined };
-    writeOptionalPosition(writer.list(changes, writeChange), next, detail);
+    writeOptionalPosition(writer.list(changes, writeChange), next, detail, inherited !== undefined);
+    if (inherited !== undefined) writeInheritedHistory(writer, inherited);
     if (reach === undefined) return;
     writeReach(writer, reach);
     for (const { details } of changes) writeDetails(writer, details as ChangeDetails);
@@ -197,14 +219,20 @@ export const historyAnswer: AnswerDefinition<HistoryAnswer> = {
   },
   read: (reader) => {
     const changes = reader.list(PAGE_KEYS_MAX, readChange);
-    const [next, { isDetailed, hasDeadlines }] = readOptionalPosition(reader);
-    if (!isDetailed) return { type: 'history', changes, next };
+    const [next, { isDetailed, hasDeadlines }, isChild] = readOptionalPosition(reader);
+    const page = {
+      type: 'history',
+      changes,
+      next,
+      ...(isChild && { inherited: readInheritedHistory(reader) }),
+    } as const;
+    if (!isDetailed) return page;
     const reach = readReach(reader);
     for (const change of changes) Object.assign(change, { details: readDetails(reader) });
-    if (!hasDeadlines) return { type: 'history', changes, next, reach };
+    if (!hasDeadlines) return { ...page, reach };
     const logMs = reader.uint();
     for (const { details } of changes) Object.assign(details as ChangeDetails, readDeadlines(reader));
-    return { type: 'history', changes, next, reach, logMs };
+    return { ...page, reach, logMs };
   },
   payloadBytes: ({ changes }) => changes.reduce((sum, change) => sum + pastChangeBytes(change), 0),
 };
@@ -291,6 +319,21 @@ export function readHistoryPolicy(reader: Reader): HistoryPolicy {
   return hasExcluded ? { ...policy, excluded: readPrefixes(reader) } : policy;
 }
 
+/** @internal */
+export function writeInheritedHistory(writer: Writer, inherited: InheritedHistory): void {
+  writer.uint(inherited.parent).uint(inherited.firstSegment).uint(inherited.revision).uint(inherited.timeMs);
+}
+
+/** @internal */
+export function readInheritedHistory(reader: Reader): InheritedHistory {
+  return {
+    parent: reader.uint(PARTITIONS_MAX),
+    firstSegment: reader.uint(),
+    revision: reader.uint(),
+    timeMs: reader.uint(),
+  };
+}
+
 function readChangedPrefixes(reader: Reader): Pick<HistorySetCommand, 'prefixes' | 'isDetailed' | 'excluded'> {
   const [hasPrefixes, isDetailed] = readExtendedBool(reader);
   const prefixes = hasPrefixes ? readPrefixes(reader) : undefined;
@@ -327,16 +370,26 @@ type Detail = Pick<HistoryQuery, 'isDetailed' | 'hasDeadlines'>;
 
 /** The levels of detail, by their codes. The byte that announces a position adds twice the code. */
 const DETAILS: readonly Detail[] = [{}, { isDetailed: true }, { isDetailed: true, hasDeadlines: true }];
+/** What that byte adds if a query's `heir`, or an answer's `inherited`, follows the position. */
+const SPLIT_CODE = 2 * DETAILS.length;
 
-function writeOptionalPosition(writer: Writer, position: HistoryPosition | undefined, detail: Detail): void {
+function writeOptionalPosition(
+  writer: Writer,
+  position: HistoryPosition | undefined,
+  detail: Detail,
+  isSplit: boolean,
+): void {
   const level = detail.isDetailed ? (detail.hasDeadlines ? 2 : 1) : 0;
-  writer.u8(2 * level + Number(position !== undefined));
+  writer.u8((isSplit ? SPLIT_CODE : 0) + 2 * level + Number(position !== undefined));
   if (position !== undefined) writer.uint(position.segment).uint(position.offset);
 }
 
-function readOptionalPosition(reader: Reader): [position: HistoryPosition | undefined, detail: Detail] {
-  const code = reader.uint(2 * DETAILS.length - 1);
-  return [code % 2 === 1 ? readPosition(reader) : undefined, DETAILS[code >> 1] as Detail];
+function readOptionalPosition(
+  reader: Reader,
+): [position: HistoryPosition | undefined, detail: Detail, isSplit: boolean] {
+  const code = reader.uint(2 * SPLIT_CODE - 1);
+  const position = code % 2 === 1 ? readPosition(reader) : undefined;
+  return [position, DETAILS[(code % SPLIT_CODE) >> 1] as Detail, code >= SPLIT_CODE];
 }
 
 function readPosition(reader: Reader): HistoryPosition {

@@ -108,7 +108,7 @@ function batchOf(segment: Segment, history: HistoryView, read: HistoryRead, aren
   let [seen, count, isHeld] = [0, 0, false];
   for (const change = new SegmentCursor(segment.bytes); change.next() && change.revision <= to;) {
     seen += 1;
-    if (change.revision <= from || !change.isIn(range)) continue;
+    if (change.revision <= from || !change.isIn(range) || !history.belongsTo(change)) continue;
     isHeld = history.isPending(change.revision);
     if (isHeld) to = change.revision - 1;
     else if (history.isPurged(change)) return purgedAt(change.revision);

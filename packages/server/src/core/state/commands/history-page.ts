@@ -25,7 +25,8 @@ interface Match {
 
 /** Throws `COLD`. */
 export function historyPage(history: HistoryView, query: HistoryQuery, logMs: number): HistoryAnswer {
-  const page = changesPage(history, query);
+  const { inherited } = history;
+  const page = { ...changesPage(history, query), ...(inherited && { inherited }) };
   if (query.isDetailed !== true) return page;
   const reach = history.reachOf({ start: query.key, end: query.end });
   return query.hasDeadlines ? { ...page, reach, logMs: Math.floor(logMs) } : { ...page, reach };
@@ -98,7 +99,7 @@ function matchesBefore(
   { segment, offset }: HistoryPosition,
   bytes: Uint8Array,
   history: HistoryView,
-  { key: start, end, sinceWallMs, version, isDetailed }: HistoryQuery,
+  { key: start, end, sinceWallMs, version, isDetailed, heir }: HistoryQuery,
 ): Match[] {
   const range = { start, end };
   const matches: Match[] = [];
@@ -110,6 +111,7 @@ function matchesBefore(
       if (!mayReplace) continue;
     }
     if (change.wallMs < sinceWallMs || !change.isIn(range) || history.isPending(change.revision)) continue;
+    if (!history.belongsTo(change, heir)) continue;
     if (!history.isPurged(change)) matches.push({ change: change.decode(segment, isDetailed), ordinal });
     else if (isDetailed && version === undefined) matches.push({ change: traceOf(change, segment), ordinal: -1 });
   }

@@ -11,6 +11,7 @@
  * 5. A fence or a recovery raises the floor, but drops no span. So earlier changes stay readable, though no watch
  *    resumes from them.
  * 6. A credit for downtime does not age the history, so the expiries that a wrong clock causes can be undone.
+ * 7. A split leaves the segments with the parent (lineage.ts).
  *
  * `table` stores the history, `recorder` adds to it, `trimmer` drops from it, and `view` reads it. This class calls
  * them in order around each entry. Invariant: only the log decides what is recorded and trimmed.
@@ -94,6 +95,6 @@ export class GroupHistory {
       summary.timeline = revision === 0 ? new Timeline(bornMs, 0) : timelineAfterUpgrade(summary);
     }
     summary.header = header;
-    summary.timeline?.onHeader(header.wallMs, summary.spans.at(-1)?.through);
+    summary.timeline?.onHeader(header.wallMs, summary.spans.at(-1)?.through ?? summary.lineage?.inherited?.revision);
   }
 }

@@ -4,13 +4,14 @@
  *
  * State: those records, and the size of all spans. Invariant: segment numbers are never reused.
  */
-import type { LogFields } from '@kvorum/common';
+import type { GroupId, LogFields } from '@kvorum/common';
 import { copyBytes, Writer } from '@kvorum/common';
 import type { Flush } from '../../storage/record-span.ts';
 import { interleaved } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
+import type { Heir } from '../division.ts';
 import type { GroupStorage } from '../side-records.ts';
-import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
+import { encodeRecord, flushAll, SideRecords, SingleRecord } from '../side-records.ts';
 import type { Table } from '../state-machine.ts';
 import { isPartKey } from './previous-records.ts';
 import type { PreviousValues } from './previous-values.ts';
@@ -19,6 +20,7 @@ import { segmentName, segmentRecord } from './segment.ts';
 import { SEGMENT_BYTES, SegmentMemory } from './segment-memory.ts';
 import type { Span, Summary } from './summary.ts';
 import { emptySummary, summaryRecord } from './summary.ts';
+import { summaryAtCut } from './summary-at-cut.ts';
 
 const OPEN_BYTES_KEPT = 4 * SEGMENT_BYTES;
 const REMOVALS_PER_ENTRY_MAX = 256;
@@ -26,6 +28,7 @@ const REMOVALS_PER_ENTRY_MAX = 256;
 export class HistoryTable implements Table {
   /** The purges whose changes may not be erased yet. `PurgeTable` stores them. */
   purges: readonly Purge[] = [];
+  readonly group: GroupId;
   /** The parts of the history change it in place. */
   readonly summary: Summary;
   readonly previous: PreviousValues;
@@ -36,6 +39,7 @@ export class HistoryTable implements Table {
   #bytes: number;
 
   constructor(place: GroupStorage, previous: PreviousValues) {
+    this.group = place.group;
     this.previous = previous;
     this.#record = new SingleRecord(place, summaryRecord, emptySummary());
     // The record keeps its initial value, which must not keep a grown buffer.
@@ -154,6 +158,10 @@ export class HistoryTable implements Table {
     this.#unflushedBytes = 0;
     const flush = flushAll([this.#record, this.#segments], this.#memory.startFlush());
     return { ...flush, records: { [Symbol.iterator]: () => interleaved(flush.records, this.previous.flushingParts) } };
+  }
+
+  recordsAtCut(heir: Heir): StateRecord[] {
+    return [encodeRecord(summaryRecord, '', summaryAtCut(this.summary, heir))];
   }
 
   checkRecord(record: StateRecord): void {

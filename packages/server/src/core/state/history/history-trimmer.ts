@@ -12,7 +12,7 @@ import { HISTORY_HOLD_MS, HISTORY_PREFIXES_MAX } from '@kvorum/common/internal';
 import type { EntryHeader } from '../batch.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import type { HistoryTable } from './history-table.ts';
-import { budgetOf, ceilingOf, policyInForce } from './retention.ts';
+import { budgetOf, ceilingOf, policyInForce, sharesOf } from './retention.ts';
 import type { Span, Summary } from './summary.ts';
 import { HOLDS_MAX } from './summary.ts';
 
@@ -66,10 +66,10 @@ export class HistoryTrimmer {
    * which bounds the log time that a restart loses.
    */
   tickInMs(logMs: number, elapsedMs: number, spareBytes: number | undefined, shares: number): number {
-    const { spans, header, firstStored, openNumber, holds, isRecording } = this.#summary;
+    const { spans, firstStored, openNumber, holds, isRecording } = this.#summary;
     const policy = policyInForce(this.#summary, spareBytes);
     const [oldest] = spans;
-    const budget = budgetOf(policy, header.shares, spareBytes);
+    const budget = budgetOf(policy, sharesOf(this.#summary), spareBytes);
     // A smaller excess waits for the next entry.
     const isOverBudget = this.#mustTrim(budget, spareBytes) || (this.uncounted?.excess ?? 0) > budget / SPANS;
     const canStart = !isRecording && budgetOf(policy, shares, spareBytes) > 0;
@@ -104,13 +104,14 @@ export class HistoryTrimmer {
     const summary = this.#summary;
     const { spans } = summary;
     const policy = policyInForce(summary, summary.header.spareBytes);
-    const budget = budgetOf(policy, summary.header.shares, summary.header.spareBytes);
+    const budget = budgetOf(policy, sharesOf(summary), summary.header.spareBytes);
     while (spans[0] !== undefined && logMs - spans[0].toLogMs >= policy.ageMs) {
       this.#dropOldest();
       this.#endedThrough = summary.floor;
     }
     while (this.#mustTrim(budget, summary.header.spareBytes)) this.#dropOldest();
     while (summary.omissions.length > OMISSIONS_MAX) this.#dropOmission();
+    if (budget === 0) this.#dropInherited();
     if (budget > 0 && !summary.isRecording) this.reset(revision, 'overtaken');
     summary.isRecording = budget > 0;
     this.#spanBytes = budget / SPANS;
@@ -121,6 +122,7 @@ export class HistoryTrimmer {
   /** Drops every change before `revision`. */
   dropAll(revision: Version): void {
     const summary = this.#summary;
+    this.#dropInherited();
     while (summary.spans.length > 0) this.#dropOldest();
     // The memory may hold changes that were never recorded.
     while (summary.omissions.length > 0) this.#dropOmission();
@@ -162,8 +164,21 @@ export class HistoryTrimmer {
   }
 
   #dropOldest(): void {
-    const { floor, timeline } = this.#summary;
+    this.#dropInherited();
     const { through, wallMsMax } = this.#table.shiftSpan();
+    this.#onDropped(through, wallMsMax);
+  }
+
+  /** Ends the inheritance: rule 3 of lineage.ts. */
+  #dropInherited(): void {
+    const { lineage } = this.#summary;
+    if (lineage?.inherited === undefined) return;
+    this.#onDropped(lineage.inherited.revision, lineage.inherited.timeMs);
+    lineage.inherited = undefined;
+  }
+
+  #onDropped(through: Version, wallMsMax: number): void {
+    const { floor, timeline } = this.#summary;
     timeline?.onTrimmed(through, wallMsMax);
     if (through > floor) this.reset(through, 'overtaken', wallMsMax);
   }

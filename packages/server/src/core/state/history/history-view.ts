@@ -1,11 +1,11 @@
 /** What queries, watches and the status read of a group's history. Stateless. */
-import type { FloorReason, KeyRange, Version } from '@kvorum/common';
-import type { HistoryLimits, HistoryPolicy, HistoryReach } from '@kvorum/common/internal';
+import type { FloorReason, GroupId, KeyRange, Version } from '@kvorum/common';
+import type { HistoryLimits, HistoryPolicy, HistoryReach, InheritedHistory } from '@kvorum/common/internal';
 import type { HistoryTable } from './history-table.ts';
 import type { HistoryTrimmer } from './history-trimmer.ts';
 import type { PreviousReader } from './previous-values.ts';
 import { hasOmissionAfter, reachOf } from './reach.ts';
-import { budgetOf } from './retention.ts';
+import { budgetOf, sharesOf } from './retention.ts';
 import type { Segment, SegmentCursor } from './segment.ts';
 import type { Span, Summary } from './summary.ts';
 
@@ -22,7 +22,13 @@ export class HistoryView {
 
   /** A watch can resume from any revision from this one on. */
   get floor(): Version {
-    return this.#summary.isRecording ? this.#summary.floor : Infinity;
+    const { isRecording, floor } = this.#summary;
+    return isRecording ? Math.max(floor, this.inherited?.revision ?? 0) : Infinity;
+  }
+
+  /** Present while the parent's history precedes this one. The reach holds only as far as the parent's does. */
+  get inherited(): InheritedHistory | undefined {
+    return this.#summary.lineage?.inherited;
   }
 
   get floorReason(): FloorReason {
@@ -42,7 +48,7 @@ export class HistoryView {
   /** The limits as of the last entry, without the holds. @internal */
   get limits(): HistoryLimits {
     const { policy, header, timeline } = this.#summary;
-    const bytes = budgetOf(policy, header.shares, header.spareBytes);
+    const bytes = budgetOf(policy, sharesOf(this.#summary), header.spareBytes);
     return { bytes, ageMs: policy.ageMs, sinceMs: timeline?.sinceMs ?? 0 };
   }
 
@@ -83,6 +89,12 @@ export class HistoryView {
   /** Whether the changes of the revision belong to an intent that has not finished. */
   isPending(revision: Version): boolean {
     return this.#summary.pending.has(revision);
+  }
+
+  /** Whether the change's key belongs to the group now. A parent's segments also hold the keys of its descendants. */
+  belongsTo(change: SegmentCursor, group: GroupId = this.#table.group): boolean {
+    const { lineage } = this.#summary;
+    return lineage === undefined || change.heirIn(lineage) === group;
   }
 
   isPurged(change: SegmentCursor): boolean {

@@ -1,6 +1,7 @@
 /** How old and how large a group's history may be. Stateless. */
 import type { HistoryPolicy } from '@kvorum/common/internal';
 import { HISTORY_HOLD_MS } from '@kvorum/common/internal';
+import { countAt } from './lineage.ts';
 import type { Summary } from './summary.ts';
 
 /** With less disk space to spare than this, even a larger budget shrinks. */
@@ -17,8 +18,14 @@ export function policyInForce({ policy, holds }: Summary, spareBytes: number | u
 }
 
 /** The largest budget that a hold could bring. */
-export function ceilingOf({ policy, header }: Summary, spareBytes: number | undefined): number {
-  return budgetOf(heldPolicy(policy, spareBytes), header.shares, spareBytes);
+export function ceilingOf(summary: Summary, spareBytes: number | undefined): number {
+  return budgetOf(heldPolicy(summary.policy, spareBytes), sharesOf(summary), spareBytes);
+}
+
+/** The number of groups among which this one divides the policy's size: rule 4 of lineage.ts. */
+export function sharesOf({ header, lineage, spans, openNumber }: Summary): number {
+  if (lineage === undefined || header.shares === 0) return header.shares;
+  return countAt(lineage, spans[0]?.first ?? openNumber);
 }
 
 function heldPolicy(policy: HistoryPolicy, spareBytes = Infinity): HistoryPolicy {

@@ -26,6 +26,8 @@ import { decodeStored } from '../../storage/storage-ports.ts';
 import type { Lifetime } from '../key-value/key-record.ts';
 import type { RecordKind } from '../side-records.ts';
 import { numberToName, SIDE_RECORD, sideKinds } from '../side-records.ts';
+import type { Lineage } from './lineage.ts';
+import { heirOfKey } from './lineage.ts';
 
 export const PUT = pastKinds.indexOf('put');
 export const DELETE = pastKinds.indexOf('delete');
@@ -229,6 +231,10 @@ export class SegmentCursor {
 
   isIn(range: KeyRange): boolean {
     return isVisibleIn(range, this.#bytes, this.#keyStart, this.#keyEnd);
+  }
+
+  heirIn(lineage: Lineage): GroupId {
+    return heirOfKey(lineage, this.#bytes, this.#keyStart, this.#keyEnd);
   }
 
   /** Erases the value and the previous value in a copy of the segment. No change moves, so positions stay valid. */

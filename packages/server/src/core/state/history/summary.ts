@@ -4,7 +4,7 @@
  * Stored form (side record 12, from cluster version 3): the settings, the last entry header, the floor, the list of
  * spans, the first stored segment, the open segment, and the open intents. Cluster version 4 appends the group's clock,
  * the omissions and the holds. Version 5 appends the first segment that defers previous values, and each span's counted
- * size of those values.
+ * size of those values. A split appends the lineage (lineage.ts).
  */
 import type { FloorReason, Reader, Version } from '@kvorum/common';
 import { DecodeError, FRAME_BYTES_MAX, Writer } from '@kvorum/common';
@@ -21,6 +21,8 @@ import type { EntryHeader } from '../batch.ts';
 import { readEntryHeader, writeEntryHeader } from '../batch.ts';
 import type { RecordKind } from '../side-records.ts';
 import { SIDE_RECORD, sideKinds } from '../side-records.ts';
+import type { Lineage } from './lineage.ts';
+import { readLineage, writeLineage } from './lineage.ts';
 import { checkSegment } from './segment.ts';
 import { Timeline } from './timeline.ts';
 
@@ -71,6 +73,8 @@ export interface Summary {
    * lack.
    */
   defersFrom: number | undefined;
+  /** Undefined until the first split. */
+  lineage: Lineage | undefined;
 }
 
 export function emptySummary(): Summary {
@@ -90,6 +94,7 @@ export function emptySummary(): Summary {
     omissions: [],
     holds: new Map(),
     defersFrom: undefined,
+    lineage: undefined,
   };
 }
 
@@ -116,6 +121,7 @@ export const summaryRecord: RecordKind<Summary> = {
     if (summary.defersFrom === undefined) return;
     writer.uint(summary.defersFrom);
     for (const { deferredBytes } of summary.spans) writer.uint(deferredBytes);
+    if (summary.lineage !== undefined) writeLineage(writer, summary.lineage);
   },
   read: (reader) => {
     const summary = {
@@ -135,11 +141,12 @@ export const summaryRecord: RecordKind<Summary> = {
     };
     if (summary.defersFrom !== undefined)
       for (const span of summary.spans) span.deferredBytes = reader.uint(span.bytes);
+    const lineage = reader.remaining === 0 ? undefined : readLineage(reader);
     checkSegment(summary.open.written);
     const numbers = [summary.firstStored, ...summary.spans.map(({ first }) => first), summary.openNumber];
     if (numbers.some((number, place) => number < (numbers[place - 1] ?? 0)))
       throw new DecodeError('its segments are out of order');
-    return summary;
+    return { ...summary, lineage };
   },
 };
 
