@@ -11,6 +11,7 @@ import {
   keyAfter,
   READ_HISTORY_POLICY,
 } from '@kvorum/common/internal';
+import { inHeirs, repeatAfterSplit } from '../calls/across-splits.ts';
 import type { Submitted } from '../core/procedures/requests.ts';
 import { badArgument, badRequest, checkFlag, keyBytes, rangeBytes } from '../calls/options/arguments.ts';
 import { awaitErasure } from './await-erasure.ts';
@@ -83,7 +84,10 @@ async function freeBeforePurge(
   options: ClusterOptions,
 ): Promise<void> {
   // This read needs the role admin, so a purge that will be refused frees nothing.
-  await context.submit(READ_HISTORY_POLICY, options, undefined, (await context.dataGroups(options))[0]);
+  await repeatAfterSplit(async () => {
+    const [first] = await context.dataGroups(options);
+    await context.submit(READ_HISTORY_POLICY, options, undefined, first);
+  });
   await freeDeleted(context, options, range);
   // Only the purge of all keys erases the names of keys.
   if (range === undefined) await awaitIndexSweep(context, options);
@@ -144,9 +148,9 @@ async function sendToAll(
   // The detailed form of the reply also has the excluded prefixes.
   const command = given.type === 'purge' ? given : { ...given, isDetailed: true as const };
   const sending = (await context.dataGroups(options)).map((group) =>
-    context.submit(command, options, undefined, group),
+    inHeirs(group, (address) => context.submit(command, options, undefined, address)),
   );
-  return allWrites('partitions', sending);
+  return (await allWrites('partitions', sending)).flat();
 }
 
 function settingsOf(replies: readonly Submitted[]): HistorySettings {

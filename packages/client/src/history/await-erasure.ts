@@ -3,10 +3,10 @@
  * Stateless.
  */
 import { performance } from 'node:perf_hooks';
-import type { GroupId, NodeLayout, Version } from '@kvorum/common';
+import type { GroupId, Layout, NodeLayout, Version } from '@kvorum/common';
 import { formatAddress, hostsOf, KvorumError } from '@kvorum/common';
 import type { ErasureStatus } from '@kvorum/common/internal';
-import { fieldsOf, scrubStatusOf } from '@kvorum/common/internal';
+import { ancestorOf, countsOf, fieldsOf, scrubStatusOf } from '@kvorum/common/internal';
 import { withOutcome } from '../core/steps/errors.ts';
 import { AGAIN } from '../core/steps/retry.ts';
 import { retryAsync } from '../calls/boundary/bridge.ts';
@@ -69,7 +69,7 @@ function holdersOn(
       holder('set-aside', `the folder ${String(name)} in its data directory holds older data; delete it`),
     ),
   ];
-  const isBehind = hosted.some((group) => (erased.get(group.id) ?? 0) < (revisions.get(group.id) ?? 0));
+  const isBehind = hosted.some((group) => (erased.get(group.id) ?? 0) < purgedAt(layout, revisions, group.id));
   if (erasure.isBlocked === true || (!isBehind && erasure.hasFormerReplicas !== true)) return holders;
   if (erasure.lacksSpace === true && scrubStatusOf(status.raw['scrub']).damage.length > 0)
     return [holder('unreachable', 'it cannot read a damaged file, and erases its files when it rebuilds'), ...holders];
@@ -81,6 +81,13 @@ function holdersOn(
       ...holders,
     ];
   return [holder('erasing', 'it is erasing its files'), ...holders];
+}
+
+/** The revision of a group after the purge. A group that was split off since has the purge from its ancestor. */
+function purgedAt(layout: Layout, revisions: ReadonlyMap<GroupId, Version>, group: GroupId): Version {
+  const counts = countsOf(layout);
+  const lineage = counts.map((_, splits) => revisions.get(ancestorOf(counts, group, splits)));
+  return lineage.findLast((revision) => revision !== undefined) ?? 0;
 }
 
 function listOf(value: unknown): unknown[] {

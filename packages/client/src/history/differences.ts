@@ -6,10 +6,11 @@
  * The history has no index by key, so each pass reads all changes after the moment, and traces one slice of the range.
  * A slice that outgrows its memory limit leaves its upper half to the next pass.
  */
-import type { Expiry, GroupId, Version } from '@kvorum/common';
+import type { Expiry, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
-import type { HistoryPosition, HistoryReach, PastChange } from '@kvorum/common/internal';
+import type { GroupAddress, HistoryPosition, HistoryReach, PastChange } from '@kvorum/common/internal';
 import { keyAfter, linkOf } from '@kvorum/common/internal';
+import { heirsAfter } from '../core/routing/addresses.ts';
 import type { RevertedKey } from '../calls/history-calls.ts';
 import type { CollectionHead } from './collection-head.ts';
 import { HEAD_READS_MAX, readHead } from './collection-head.ts';
@@ -93,16 +94,42 @@ class Slice {
   }
 }
 
-export async function* differencesIn(plan: RevertPlan, group: GroupId): AsyncGenerator<Write | Skip, void, undefined> {
-  const revision = plan.revisionOf(group);
-  for (let start: Uint8Array | undefined = plan.range.start; start !== undefined;) {
-    const slice: Slice = await traceSlice(plan, group, start);
-    await findPredecessors(plan, group, slice);
+/**
+ * Yields the differences of a group from the key `from` on. `revision` is the group's at the preview. After a split,
+ * each heir continues after the last key that was yielded.
+ */
+export async function* differencesIn(
+  plan: RevertPlan,
+  address: GroupAddress,
+  revision: Version,
+  from = plan.range.start,
+): AsyncGenerator<Write | Skip, void, undefined> {
+  let last: Uint8Array | undefined;
+  try {
+    for await (const difference of differencesInKeyOrder(plan, address, revision, from)) {
+      last = difference.key;
+      yield difference;
+    }
+  } catch (error) {
+    const rest = last === undefined ? from : keyAfter(last);
+    for (const heir of heirsAfter(error, address)) yield* differencesIn(plan, heir, revision, rest);
+  }
+}
+
+async function* differencesInKeyOrder(
+  plan: RevertPlan,
+  address: GroupAddress,
+  revision: Version,
+  from: Uint8Array,
+): AsyncGenerator<Write | Skip, void, undefined> {
+  for (let start: Uint8Array | undefined = from; start !== undefined;) {
+    const slice: Slice = await traceSlice(plan, address, start);
+    await findPredecessors(plan, address, slice);
     const { traces } = slice;
     const sorted = [...traces.keys()].sort();
     for (let at = 0; at < sorted.length; at += HEAD_READS_MAX) {
       const names = sorted.slice(at, at + HEAD_READS_MAX);
-      const heads = await intactHeads(plan, group, slice, names);
+      const heads = await intactHeads(plan, address, slice, names);
       const differences = names.flatMap(
         (name) => differenceOf(plan, name, traces.get(name) as Trace, revision, heads.get(name)) ?? [],
       );
@@ -122,7 +149,7 @@ async function markLostTtl(plan: RevertPlan, difference: Write | Skip): Promise<
 /** Returns the heads of those keys that were large collections at the moment, and whose pages are unchanged. */
 async function intactHeads(
   plan: RevertPlan,
-  group: GroupId,
+  address: GroupAddress,
   slice: Slice,
   names: readonly string[],
 ): Promise<Map<string, CollectionHead>> {
@@ -141,7 +168,7 @@ async function intactHeads(
   const range = { key: mapKeyToBytes(names[0] as string), end: keyAfter(mapKeyToBytes(names.at(-1) as string)) };
   let before: HistoryPosition | undefined;
   do {
-    const page = await plan.page(group, { ...range, before, sinceWallMs: slice.tracedAtMs });
+    const page = await plan.page(address, { ...range, before, sinceWallMs: slice.tracedAtMs });
     for (const { key, revision } of page.changes) {
       const name = bytesToMapKey(key);
       const trace = slice.traces.get(name);
@@ -194,12 +221,12 @@ function differenceOf(
   return { key, target, expiry, version: present.value ? lastRevision : 0, present: present.value, head };
 }
 
-async function traceSlice(plan: RevertPlan, group: GroupId, start: Uint8Array): Promise<Slice> {
+async function traceSlice(plan: RevertPlan, address: GroupAddress, start: Uint8Array): Promise<Slice> {
   const slice = new Slice();
   let before: HistoryPosition | undefined;
   do {
     const end = slice.next ?? plan.range.end;
-    const page = await plan.page(group, { key: start, end, before, sinceWallMs: plan.toMs + 1 });
+    const page = await plan.page(address, { key: start, end, before, sinceWallMs: plan.toMs + 1 });
     slice.tracedAtMs = Math.min(slice.tracedAtMs, page.reach.nowMs);
     for (const change of page.changes) {
       const { type, revision, position } = change;
@@ -223,7 +250,7 @@ async function traceSlice(plan: RevertPlan, group: GroupId, start: Uint8Array): 
  * For each key whose first change after the moment lacks the replaced value, looks for the key's last change before the
  * moment.
  */
-async function findPredecessors(plan: RevertPlan, group: GroupId, slice: Slice): Promise<void> {
+async function findPredecessors(plan: RevertPlan, address: GroupAddress, slice: Slice): Promise<void> {
   const open = new Map([...slice.traces].filter(([, { target }]) => target === undefined));
   const names = [...open.keys()].sort();
   const [lowest, highest] = [names[0], names.at(-1)];
@@ -231,7 +258,7 @@ async function findPredecessors(plan: RevertPlan, group: GroupId, slice: Slice):
   const range = { key: mapKeyToBytes(lowest), end: keyAfter(mapKeyToBytes(highest)) };
   const newest = [...open.values()].reduce((a, b) => (a.first.revision >= b.first.revision ? a : b));
   for (let before: HistoryPosition | undefined = newest.first.position; before !== undefined && open.size > 0;) {
-    const { changes, reach, next } = await plan.page(group, { ...range, before });
+    const { changes, reach, next } = await plan.page(address, { ...range, before });
     for (const change of changes) {
       const name = bytesToMapKey(change.key);
       const trace = open.get(name);

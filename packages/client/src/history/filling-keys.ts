@@ -1,12 +1,14 @@
 /** Finds the keys that fill the history of some groups, from a sample of their latest changes. Stateless. */
-import type { GroupId, KeyRange } from '@kvorum/common';
+import type { KeyRange } from '@kvorum/common';
 import { bytesToMapKey, KvorumError, mapKeyToBytes, NO_KEY } from '@kvorum/common';
-import type { HistoryPosition } from '@kvorum/common/internal';
+import type { GroupAddress, HistoryPosition } from '@kvorum/common/internal';
 import { pastChangeBytes } from '@kvorum/common/internal';
-import { textDecoder, unexpected } from '../calls/boundary/results.ts';
+import { textDecoder } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
 import { filterOf } from './read-history.ts';
+import type { HistoryPage } from './read-page.ts';
+import { readHistoryPage } from './read-page.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
 
 const GROUPS_MAX = 4;
@@ -22,7 +24,7 @@ const ALL_KEYS: KeyRange = { start: NO_KEY, end: undefined };
 export async function fillingKeysText(
   { context, keyScope }: ClientScope,
   options: CallOptions,
-  groups: readonly GroupId[],
+  groups: readonly GroupAddress[],
   ownRange: KeyRange,
 ): Promise<string | undefined> {
   for (const range of keyScope.prefix === '' ? [ALL_KEYS, ownRange] : [ownRange]) {
@@ -43,27 +45,24 @@ export async function fillingKeysText(
 async function largestKeys(
   context: ClientContext,
   options: CallOptions,
-  groups: readonly GroupId[],
+  groups: readonly GroupAddress[],
   range: KeyRange,
 ): Promise<string[]> {
   const sizes = new Map<string, number>();
   let total = 0;
-  for (const group of groups) {
+  for (const address of groups) {
     let before: HistoryPosition | undefined;
     for (let page = 0; page < PAGES_PER_GROUP_MAX; page += 1) {
-      const { reply } = await context.submit({ ...filterOf(range, Infinity), before }, options, undefined, {
-        group,
-        splits: 0,
-      });
-      if (reply.type !== 'history') throw unexpected(reply);
-      for (const change of reply.changes) {
+      const query = { ...filterOf(range, Infinity), before };
+      const { changes, next }: HistoryPage = await readHistoryPage(context, options, address, query);
+      for (const change of changes) {
         const { key } = change;
         const name = bytesToMapKey(key.subarray(0, NAME_BYTES_MAX)) + (key.length > NAME_BYTES_MAX ? '...' : '');
         const bytes = pastChangeBytes(change);
         sizes.set(name, (sizes.get(name) ?? 0) + bytes);
         total += bytes;
       }
-      before = reply.next;
+      before = next;
       if (before === undefined) break;
     }
   }

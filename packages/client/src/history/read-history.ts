@@ -1,41 +1,54 @@
-/** Implements `client.history`: merges the pages of the groups by time, and holds one page of each. */
+/**
+ * Implements `client.history`: merges the pages of the groups by time, and holds one page of each. After a split, the heirs
+ * continue from the places of their parents.
+ */
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
-import { encodeUtf8, fnv1a, groupOfKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
-import type { HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
-import { dataGroups, keyAfter } from '@kvorum/common/internal';
+import { groupOfKey, PAGE_KEYS_MAX } from '@kvorum/common';
+import type { GroupAddress, HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
+import { ancestorOf, countsOf, dataGroups, keyAfter, layoutAfter, splitsOf } from '@kvorum/common/internal';
 import { badArgument, badRequest, checkLimit, keyRange } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
-import { unexpected, withGetter, withKeyText, withText } from '../calls/boundary/results.ts';
+import { withGetter, withKeyText, withText } from '../calls/boundary/results.ts';
 import { timeSlice } from '../calls/boundary/time-slices.ts';
 import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import type { HistoryEntry, HistoryOptions } from '../calls/history-calls.ts';
 import type { KeyScope } from '../calls/options/key-scope.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
+import { refreshLayout } from '../calls/current-layout.ts';
+import { addressOf, GroupSplitError } from '../core/routing/addresses.ts';
+import type { HistoryCursor, Place } from './history-cursor.ts';
+import { foreignCursor, formatHistoryCursor, parseHistoryCursor } from './history-cursor.ts';
+import type { HistoryPage } from './read-page.ts';
+import { readHistoryPage } from './read-page.ts';
 
-/** The position before which a group's remaining changes lie. */
-type Place = HistoryPosition & { readonly group: GroupId };
-type Start = Pick<Place, 'group'> & Partial<Place>;
 type Filter = Omit<HistoryQuery, 'before'>;
 
 /** One group's part of the history, page by page. */
 export class GroupHistory {
-  /** Undefined if no change is left. It is known after the first `fill`. */
+  /** Undefined if no change is left. */
   place: Place | undefined;
   /** The log time of the last page, if the group reports it. */
   logMs: number | undefined;
-  readonly group: GroupId;
+  readonly address: GroupAddress;
   readonly #context: ClientContext;
   readonly #options: CallOptions;
   #query: HistoryQuery | undefined;
   /** The fetched changes that have not been returned yet, oldest first. */
   #changes: PastChange[] = [];
 
-  constructor(context: ClientContext, options: CallOptions, filter: Filter, { group, segment, offset = 0 }: Start) {
+  constructor(
+    context: ClientContext,
+    options: CallOptions,
+    filter: Filter,
+    address: GroupAddress,
+    before?: HistoryPosition,
+  ) {
     this.#context = context;
     this.#options = options;
-    this.group = group;
-    this.#query = { ...filter, before: segment === undefined ? undefined : { segment, offset } };
+    this.address = address;
+    this.place = { group: address.group, before };
+    this.#query = { ...filter, before };
   }
 
   get newest(): PastChange | undefined {
@@ -45,22 +58,18 @@ export class GroupHistory {
   /** Reads pages until it has a change, or none is left. */
   async fill(): Promise<void> {
     while (this.#changes.length === 0 && this.#query !== undefined) {
-      const { reply } = await this.#context.submit(this.#query, this.#options, undefined, {
-        group: this.group,
-        splits: 0,
-      });
-      if (reply.type !== 'history') throw unexpected(reply);
-      this.#changes = reply.changes.filter(({ details }) => details?.isPurged !== true).reverse();
-      this.logMs = reply.logMs;
-      this.#query = reply.next && { ...this.#query, before: reply.next };
+      const page: HistoryPage = await readHistoryPage(this.#context, this.#options, this.address, this.#query);
+      this.#changes = page.changes.filter(({ details }) => details?.isPurged !== true).reverse();
+      this.logMs = page.logMs;
+      this.#query = page.next && { ...this.#query, before: page.next };
     }
     const position = this.newest?.position;
-    this.place = position && { group: this.group, segment: position.segment, offset: position.offset + 1 };
+    this.place = position && { group: this.address.group, before: { ...position, offset: position.offset + 1 } };
   }
 
   take(): PastChange {
     const change = this.#changes.pop() as PastChange;
-    this.place = { group: this.group, ...change.position };
+    this.place = { group: this.address.group, before: change.position };
     return change;
   }
 }
@@ -92,27 +101,33 @@ export async function* readHistory(
   const limit = checkLimit(options.limit);
   const range = key ? rangeOfKey(key) : keyScope.range(keyRange({ prefix }));
   const sinceWallMs = checkSince(since);
-  const layout = context.core.layout ?? (await context.ready(options));
+  const cached = context.core.layout ?? (await context.ready(options));
   const filter = { ...filterOf(range, limit, sinceWallMs), isDetailed: true } as const;
-  const subject = `${layout.clusterId} ${range.start.join()} ${key !== undefined}`;
-  const parts = startsOf(layout, key, subject, cursor).map(
-    (start) => new GroupHistory(context, options, filter, start),
-  );
-  for (let left = limit, spent = parts; left > 0; left -= 1) {
-    await Promise.all(spent.map((part) => part.fill()));
+  const subject = `${cached.clusterId} ${range.start.join()} ${key !== undefined}`;
+  const given = cursor === undefined ? undefined : parseHistoryCursor(subject, cursor);
+  const layout = (given?.splits ?? 0) > splitsOf(cached) ? await refreshLayout(context, cached, options) : cached;
+  if (given !== undefined) checkCursor(layout, key, given);
+  const partsFrom = (current: Layout, from: HistoryCursor | undefined): GroupHistory[] =>
+    placesIn(current, key, from).map(
+      ({ group, before }) => new GroupHistory(context, options, filter, addressOf(current, group), before),
+    );
+  let parts = partsFrom(layout, given);
+  for (let left = limit, spent = parts; left > 0;) {
+    try {
+      await Promise.all(spent.map((part) => part.fill()));
+    } catch (error) {
+      if (!(error instanceof GroupSplitError)) throw error;
+      parts = spent = partsFrom(await context.ready(options), cursorOf(parts));
+      continue;
+    }
     let next: GroupHistory | undefined;
     for (const part of parts) if ((part.newest?.wallMs ?? -1) > (next?.newest?.wallMs ?? -1)) next = part;
     if (next === undefined) return;
     const change = next.take();
     spent = [next];
+    left -= 1;
     await timeSlice();
-    yield entryOf(
-      keyScope,
-      change,
-      next.group,
-      subject,
-      parts.map(({ place }) => place),
-    );
+    yield entryOf(keyScope, change, next.address.group, subject, cursorOf(parts));
   }
 }
 
@@ -122,23 +137,30 @@ function checkSince(since: unknown): number {
   throw badArgument('since must be a valid Date, such as new Date(Date.now() - 3_600_000)', since);
 }
 
-/** Appends a checksum that ties the text to its subject. */
-export function withChecksum(subject: string, text: string): string {
-  return `${text}-${fnv1a(encodeUtf8(`${subject} ${text}`)).toString(36)}`;
+function groupsIn(layout: Layout, key: Uint8Array | undefined): GroupId[] {
+  return key === undefined ? dataGroups(layout) : [groupOfKey(layout, key)];
 }
 
-/** Returns where to start in each group. A cursor lists `group.segment.offset` for each group that has changes left. */
-function startsOf(layout: Layout, key: Uint8Array | undefined, subject: string, cursor: unknown): readonly Start[] {
-  const groups = key === undefined ? dataGroups(layout) : [groupOfKey(layout, key)];
-  if (cursor === undefined) return groups.map((group) => ({ group }));
-  const unnamed = new Set(groups);
-  const places = typeof cursor === 'string' ? cursor.slice(0, cursor.indexOf('-')) : '';
-  return (cursor === withChecksum(subject, places) ? places.split('_', groups.length + 1) : ['']).map((text) => {
-    const [group = 0, segment = 0, offset = 0] = text.split('.').map(Number);
-    if (/^\d{1,5}\.\d{1,15}\.\d{1,15}$/.test(text) && unnamed.delete(group)) return { group, segment, offset };
-    const message = 'the cursor does not belong to this history; pass that of an entry for the same key or prefix';
-    throw new KvorumError('bad-cursor', message);
+function checkCursor(layout: Layout, key: Uint8Array | undefined, { splits, places }: HistoryCursor): void {
+  const unnamed = new Set(groupsIn(layoutAfter(layout, splits), key));
+  if (splits > splitsOf(layout) || !places.every(({ group }) => unnamed.delete(group))) throw foreignCursor();
+}
+
+/** Returns where each group of the layout starts. An heir continues from the place of its ancestor in the cursor. */
+function placesIn(layout: Layout, key: Uint8Array | undefined, cursor: HistoryCursor | undefined): Place[] {
+  const groups = groupsIn(layout, key);
+  if (cursor === undefined) return groups.map((group) => ({ group, before: undefined }));
+  const counts = countsOf(layout);
+  const places = new Map(cursor.places.map((place) => [place.group, place]));
+  return groups.flatMap((group) => {
+    const place = places.get(ancestorOf(counts, group, cursor.splits));
+    return place === undefined ? [] : { ...place, group };
   });
+}
+
+function cursorOf(parts: readonly GroupHistory[]): HistoryCursor {
+  const places = parts.map(({ place }) => place).filter((place) => place !== undefined);
+  return { splits: parts[0]?.address.splits ?? 0, places };
 }
 
 function entryOf(
@@ -146,7 +168,7 @@ function entryOf(
   change: PastChange,
   group: GroupId,
   subject: string,
-  places: readonly (Place | undefined)[],
+  cursor: HistoryCursor,
 ): HistoryEntry {
   const { type, key, revision, wallMs, author, value, previous, details } = change;
   const entry = {
@@ -161,10 +183,5 @@ function entryOf(
     isPreviousMissing: previous === undefined && details?.wasAbsent === false && details.decidedAt > 0,
     previous: previous && withText({ version: previous.version, value: new Uint8Array(previous.value) }),
   };
-  const cursor = (): string =>
-    withChecksum(
-      subject,
-      places.flatMap((place) => (place ? `${place.group}.${place.segment}.${place.offset}` : [])).join('_'),
-    );
-  return withGetter(withKeyText(withText(entry)), 'cursor', cursor) as HistoryEntry;
+  return withGetter(withKeyText(withText(entry)), 'cursor', () => formatHistoryCursor(subject, cursor)) as HistoryEntry;
 }

@@ -6,17 +6,20 @@
  */
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, fnv1a, groupsOfPrefix, KvorumError } from '@kvorum/common';
-import type { HistoryAnswer, HistoryQuery, HistoryReach } from '@kvorum/common/internal';
-import { NEVER, supports } from '@kvorum/common/internal';
+import type { GroupAddress, HistoryQuery, HistoryReach } from '@kvorum/common/internal';
+import { ancestorOf, countsOf, layoutAfter, NEVER, splitsOf, supports } from '@kvorum/common/internal';
 import { badArgument, badRequest } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
-import { unexpected } from '../calls/boundary/results.ts';
+import { repeatAfterSplit } from '../calls/across-splits.ts';
 import { fillingKeysText } from './filling-keys.ts';
 import { PageStore } from './pages/page-store.ts';
-import { filterOf, withChecksum } from './read-history.ts';
+import { withChecksum } from './history-cursor.ts';
+import { filterOf } from './read-history.ts';
+import type { DetailedPage } from './read-page.ts';
+import { readDetailedPage } from './read-page.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
-import { addressOf } from '../core/routing/addresses.ts';
+import { addressesOf } from '../core/routing/addresses.ts';
 
 /**
  * The options of the requests that end a hold. An aborted or failed revert ends its holds too, and should not wait long
@@ -27,6 +30,8 @@ const NAMED_GROUPS_MAX = 16;
 /** The bits of the flags in a plan's text. */
 const RESTORE_TTL = 1;
 const PARTIAL = 2;
+/** What each split adds to those flags. */
+const SPLIT = 4;
 
 /** What the caller chooses. A plan's text also has the `revisions`. */
 export interface Goal {
@@ -36,11 +41,8 @@ export interface Goal {
   readonly revisions?: readonly Version[];
 }
 
-export type Page = HistoryAnswer & { readonly reach: HistoryReach; readonly revision: Version };
-
 export class RevertPlan {
   readonly range: KeyRange;
-  readonly groups: readonly GroupId[];
   readonly toMs: number;
   readonly restoreTtl: boolean;
   /** The prefixes, as map keys, of which any group lacks a change after the moment. */
@@ -53,9 +55,10 @@ export class RevertPlan {
   readonly #scope: ClientScope;
   readonly #context: ClientContext;
   readonly #options: CallOptions;
-  readonly #layout: Layout;
   readonly #subject: string;
-  /** The revision of each of `groups` at the preview. */
+  #layout: Layout;
+  #groups: readonly GroupId[];
+  /** The revision of each of `#groups` at the preview. */
   #revisions: readonly Version[] | undefined;
 
   /** `goal` may be the text of an earlier plan. */
@@ -65,25 +68,36 @@ export class RevertPlan {
     this.#options = options;
     this.#subject = `${layout.clusterId} ${range.start.join()}`;
     this.range = range;
-    this.#layout = layout;
-    this.groups = groupsOfPrefix(layout, range.start);
-    const { toMs, restoreTtl, isPartial = false, revisions } = typeof goal === 'string' ? this.#parse(goal) : goal;
+    this.#layout = typeof goal === 'string' ? layoutAfter(layout, splitsOfPlan(goal)) : layout;
+    this.#groups = groupsOfPrefix(this.#layout, range.start);
+    const {
+      toMs,
+      restoreTtl,
+      isPartial = false,
+      revisions,
+    } = typeof goal === 'string' ? this.#parse(goal, layout) : goal;
     this.toMs = toMs;
     this.isPartial = isPartial;
     this.pages = new PageStore(scope.context, options);
     this.restoreTtl = restoreTtl;
     this.#revisions = revisions;
+    this.#adopt(layout);
+  }
+
+  /** The groups that may have keys of the range. They do not change after `fix`. */
+  get addresses(): GroupAddress[] {
+    return addressesOf(this.#layout, this.#groups);
   }
 
   /** The plan as the string that callers get. Its checksum ties it to the cluster and the prefix. */
   get text(): string {
     const flags = (this.restoreTtl ? RESTORE_TTL : 0) | (this.isPartial ? PARTIAL : 0);
-    const numbers = [this.toMs, flags, ...(this.#revisions ?? [])];
+    const numbers = [this.toMs, flags + SPLIT * splitsOf(this.#layout), ...(this.#revisions ?? [])];
     return withChecksum(this.#subject, numbers.map((number) => number.toString(36)).join('.'));
   }
 
   revisionOf(group: GroupId): Version {
-    return this.#revisions?.[this.groups.indexOf(group)] ?? 0;
+    return this.#revisions?.[this.#groups.indexOf(group)] ?? 0;
   }
 
   /**
@@ -91,13 +105,16 @@ export class RevertPlan {
    * plan.
    */
   async fix(): Promise<void> {
-    const pages = await Promise.all(this.groups.map((group) => this.#read(group, { sinceWallMs: NEVER })));
+    const pages = await repeatAfterSplit(() => {
+      this.#adopt(this.#context.core.layout ?? this.#layout);
+      return Promise.all(this.addresses.map((address) => this.#read(address, { sinceWallMs: NEVER })));
+    });
     const reaches = pages.flatMap(({ revision, reach }) => (revision === 0 ? [] : reach));
     // A group that was idle until after a restart seems younger than the cluster.
     const bornMs = reaches.length === 0 ? 0 : Math.min(...reaches.map((reach) => reach.bornMs));
-    const short = this.groups.filter((_, place) => !this.#reachesMoment(pages[place] as Page));
-    const hasRest = short.length < this.groups.length && this.toMs >= bornMs;
-    if (this.isPartial && hasRest) this.skippedGroups = short;
+    const short = this.addresses.filter((_, place) => !this.#reachesMoment(pages[place] as DetailedPage));
+    const hasRest = short.length < this.#groups.length && this.toMs >= bornMs;
+    if (this.isPartial && hasRest) this.skippedGroups = short.map(({ group }) => group);
     else if (short.length > 0 || this.toMs < bornMs) throw await this.#refusal(short, reaches, hasRest, bornMs);
     const nowMs = Math.max(this.#context.clock.wallMs(), ...reaches.map((reach) => reach.nowMs));
     if (this.toMs > nowMs) throw badRequest(`${timeText(this.toMs)} is in the future; it is now ${timeText(nowMs)}`);
@@ -105,41 +122,51 @@ export class RevertPlan {
   }
 
   /** Reads a page of a group's history. The first page of a range waits for the transactions that are writing to it. */
-  async page(group: GroupId, query: Partial<HistoryQuery>): Promise<Page> {
-    const page = await this.#read(group, query);
-    if (!this.#reachesMoment(page)) throw await this.#refusal([group], [page.reach], this.groups.length > 1);
+  async page(address: GroupAddress, query: Partial<HistoryQuery>): Promise<DetailedPage> {
+    const page = await this.#read(address, query);
+    if (!this.#reachesMoment(page)) throw await this.#refusal([address], [page.reach], this.#groups.length > 1);
     return page;
   }
 
-  /** Begins, renews or ends the hold on the history of every group. */
+  /** Begins, renews or ends the hold on the history of every group, and of the ancestors that store a part of it. */
   async hold(isHeld: boolean): Promise<void> {
     const { start: key, end } = this.range;
     const id = fnv1a(encodeUtf8(`${this.#subject} ${this.toMs}`));
     const command = { type: 'history-hold', key, end, id, isHeld } as const;
     const options = isHeld ? this.#options : RELEASE;
-    const sent = this.groups.map((group) =>
-      this.#context.submit(command, options, undefined, addressOf(this.#layout, group)),
-    );
-    await Promise.allSettled(sent);
-    await Promise.all(sent);
+    await repeatAfterSplit(async () => {
+      const layout = this.#context.core.layout ?? this.#layout;
+      const addresses = addressesOf(layout, withAncestors(layout, groupsOfPrefix(layout, key)));
+      const sent = addresses.map((address) => this.#context.submit(command, options, undefined, address));
+      await Promise.allSettled(sent);
+      await Promise.all(sent);
+    });
   }
 
-  async #read(group: GroupId, part: Partial<HistoryQuery>): Promise<Page> {
-    const detail = { isDetailed: true, hasDeadlines: supports(this.#layout, 'pastDeadlines') || undefined } as const;
-    const query = { ...filterOf(this.range, Infinity), before: undefined, ...part, ...detail };
-    const { reply } = await this.#context.submit(query, this.#options, undefined, addressOf(this.#layout, group));
-    if (reply.type !== 'history' || reply.reach === undefined) throw unexpected(reply);
-    for (const { prefix, timeMs } of reply.reach.gaps) if (timeMs > this.toMs) this.excluded.add(bytesToMapKey(prefix));
-    return { ...reply, reach: reply.reach, revision: reply.served.revision };
+  /** Moves the plan to a layout with further splits. An heir's revisions continue those of its parent. */
+  #adopt(layout: Layout): void {
+    const counts = countsOf(layout);
+    const groups = groupsOfPrefix(layout, this.range.start);
+    this.#revisions &&= groups.map((group) => this.revisionOf(ancestorOf(counts, group, splitsOf(this.#layout))));
+    this.#layout = layout;
+    this.#groups = groups;
   }
 
-  #reachesMoment({ revision, reach }: Page): boolean {
+  async #read(address: GroupAddress, part: Partial<HistoryQuery>): Promise<DetailedPage> {
+    const hasDeadlines = supports(this.#layout, 'pastDeadlines') || undefined;
+    const query = { ...filterOf(this.range, Infinity), before: undefined, ...part, hasDeadlines };
+    const page = await readDetailedPage(this.#context, this.#options, address, query);
+    for (const { prefix, timeMs } of page.reach.gaps) if (timeMs > this.toMs) this.excluded.add(bytesToMapKey(prefix));
+    return page;
+  }
+
+  #reachesMoment({ revision, reach }: DetailedPage): boolean {
     return revision === 0 || (this.toMs >= reach.sinceMs && reach.nowMs >= reach.sinceMs);
   }
 
   /** Explains why the `short` groups cannot return to the moment. `hasRest` is whether other groups can. */
   async #refusal(
-    short: readonly GroupId[],
+    short: readonly GroupAddress[],
     reaches: readonly HistoryReach[],
     hasRest: boolean,
     bornMs = 0,
@@ -169,17 +196,33 @@ export class RevertPlan {
     return refusal(`${cause} in ${partitionsText(short)}`, filling, remedy, earliest);
   }
 
-  #parse(text: string): Goal {
+  #parse(text: string, layout: Layout): Goal {
     const body = text.slice(0, text.indexOf('-'));
-    const isValid = /^[\da-z]{1,10}\.[0-3](\.[\da-z]{1,11})+$/.test(body) && text === withChecksum(this.#subject, body);
-    const [toMs = 0, flags = 0, ...revisions] = body.split('.').map((part) => parseInt(part, 36));
-    if (isValid && revisions.length === this.groups.length)
+    const isValid =
+      /^[\da-z]{1,10}\.[\da-z]{1,2}(\.[\da-z]{1,11})+$/.test(body) && text === withChecksum(this.#subject, body);
+    const [toMs = 0, flags = 0, ...revisions] = numbersIn(body);
+    if (isValid && splitsOfPlan(text) <= splitsOf(layout) && revisions.length === this.#groups.length)
       return { toMs, restoreTtl: (flags & RESTORE_TTL) !== 0, isPartial: (flags & PARTIAL) !== 0, revisions };
     throw badArgument('the plan must be that of a revert of the same prefix in the same cluster', text);
   }
 }
 
-function partitionsText(groups: readonly GroupId[]): string {
+/** The number of splits after which the plan with this text was made. It does not validate the text. */
+export function splitsOfPlan(text: string): number {
+  return Math.floor((numbersIn(text)[1] || 0) / SPLIT);
+}
+
+function numbersIn(text: string): number[] {
+  return text.split('.').map((part) => parseInt(part, 36));
+}
+
+function withAncestors(layout: Layout, groups: readonly GroupId[]): GroupId[] {
+  const counts = countsOf(layout);
+  return [...new Set(groups.flatMap((group) => counts.map((_, splits) => ancestorOf(counts, group, splits))))];
+}
+
+function partitionsText(addresses: readonly GroupAddress[]): string {
+  const groups = addresses.map(({ group }) => group);
   const more = groups.length > NAMED_GROUPS_MAX ? ` and ${groups.length - NAMED_GROUPS_MAX} more` : '';
   return `partition${groups.length > 1 ? 's' : ''} ${groups.slice(0, NAMED_GROUPS_MAX).join(', ')}${more}`;
 }

@@ -13,11 +13,11 @@
  * that may have written keys leaves its holds in place when it fails, unless it can never continue.
  */
 import { keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
-import { HISTORY_HOLD_MS, isMaintainedEntry, isSpaceRefusal } from '@kvorum/common/internal';
+import { HISTORY_HOLD_MS, isMaintainedEntry, isSpaceRefusal, splitsOf } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../core/steps/errors.ts';
 import { badArgument, badRequest, checkFlag, rangeBytes } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
-import { currentLayout, layoutWithLog } from '../calls/current-layout.ts';
+import { currentLayout, layoutWithLog, refreshLayout } from '../calls/current-layout.ts';
 import type { Bytes, CallOptions } from '../calls/key-value.ts';
 import { textDecoder, withKeyText, withText } from '../calls/boundary/results.ts';
 import { timeSlice } from '../calls/boundary/time-slices.ts';
@@ -28,7 +28,7 @@ import type { RevertedKey, RevertPrefixOptions, RevertPrefixResult, RevertProgre
 import { momentOf } from './moment.ts';
 import { commitInParts, commitWrites, keepsPreviousValues, RevertBatch } from './revert-batch.ts';
 import type { Goal } from './revert-plan.ts';
-import { RevertPlan } from './revert-plan.ts';
+import { RevertPlan, splitsOfPlan } from './revert-plan.ts';
 import type { KeyScope } from '../calls/options/key-scope.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
 import { isLink, storedValueOf } from '../calls/boundary/large-redis-values.ts';
@@ -61,8 +61,10 @@ export async function revertPrefix(
   if (prefix.length === 0 && options.all !== true)
     throw badRequest('the empty prefix reverts every key; pass { all: true } to confirm that');
   const call = { signal: options.signal, timeoutMs: options.timeoutMs, onServed: options.onServed };
+  const splits = typeof goal === 'string' ? splitsOfPlan(goal) : 0;
   const layout = await layoutWithLog(context, 'a revert of a prefix', call)
     .then((found) => currentLayout(context, found, call, 'pastDeadlines'))
+    .then((found) => (splitsOf(found) < splits ? refreshLayout(context, found, call) : found))
     .catch(throwAsNotApplied);
   const plan = new RevertPlan(scope, call, layout, range, goal);
   if (options.restoreTtl !== undefined && options.restoreTtl !== plan.restoreTtl)
@@ -153,9 +155,9 @@ class PrefixRevert {
     let whole: RevertBatch | undefined = new RevertBatch('large');
     let batch = new RevertBatch('ordinary');
     const full: RevertBatch[] = [];
-    for (const group of this.#plan.groups) {
-      if (this.#plan.skippedGroups.includes(group)) continue;
-      for await (const difference of differencesIn(this.#plan, group)) {
+    for (const address of this.#plan.addresses) {
+      if (this.#plan.skippedGroups.includes(address.group)) continue;
+      for await (const difference of differencesIn(this.#plan, address, this.#plan.revisionOf(address.group))) {
         if ('reason' in difference) {
           await this.#report(difference);
           continue;

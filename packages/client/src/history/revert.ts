@@ -3,11 +3,13 @@
  * Stateless.
  */
 import type { Expiry, FailedCheck, TransactionOperation, Version } from '@kvorum/common';
-import { bytesToMapKey, encodeUtf8, groupOfKey, KEEP_EXPIRY, KvorumError } from '@kvorum/common';
+import { bytesToMapKey, encodeUtf8, KEEP_EXPIRY, KvorumError } from '@kvorum/common';
 import type { HistoryPosition } from '@kvorum/common/internal';
 import { linkOf, supports } from '@kvorum/common/internal';
+import { addressOfKey } from '../core/routing/addresses.ts';
 import { throwAsNotApplied } from '../core/steps/errors.ts';
 import { checkFlag, checkInteger, checkVersion } from '../calls/options/arguments.ts';
+import { repeatAfterSplit } from '../calls/across-splits.ts';
 import type { ClientContext } from '../calls/context.ts';
 import { currentLayout, layoutWithLog } from '../calls/current-layout.ts';
 import type { Bytes, CallOptions } from '../calls/key-value.ts';
@@ -23,6 +25,8 @@ import { isCompleteAfter } from './differences.ts';
 import { ABSENT, expiryFor, hasTtl, stateAfter, stateBefore } from './key-state.ts';
 import { PageStore } from './pages/page-store.ts';
 import { filterOf, GroupHistory, rangeOfKey } from './read-history.ts';
+import type { DetailedPage } from './read-page.ts';
+import { readDetailedPage } from './read-page.ts';
 import { commandOf } from './revert-batch.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
 import { wholeScope } from '../calls/client-scope.ts';
@@ -79,11 +83,10 @@ export async function revert(
   const request = `revert ${version} ${expectedVersion}${restoreTtl ? ' ttl' : ''}`;
   const idempotency = idempotencyOf(options, [encodeUtf8(request), key], keyScope);
   const call = { signal, timeoutMs, onServed };
-  const target = await lookUp(context, key, version, restoreTtl, call).catch(throwAsNotApplied);
+  const target = await beforeWrite(() => lookUp(context, key, version, restoreTtl, call));
   if (target === undefined && idempotency === undefined) throw await notInHistory(context, key, version, call);
   const id = target?.value && linkOf(target.value);
-  const head =
-    id === undefined ? undefined : await intactHead(context, key, id, version, call).catch(throwAsNotApplied);
+  const head = id === undefined ? undefined : await beforeWrite(() => intactHead(context, key, id, version, call));
   const refusal = id !== undefined && head === undefined ? pagesGone(version) : ended(version, target?.endedBy);
   if (refusal !== undefined && idempotency === undefined) throw refusal;
   const rules = options[BUCKET_RULES];
@@ -131,6 +134,11 @@ export async function revert(
   throw new KvorumError('conflict', message);
 }
 
+/** Runs reads that precede the write, and repeats them after a split. */
+function beforeWrite<Result>(reads: () => Promise<Result>): Promise<Result> {
+  return repeatAfterSplit(reads).catch(throwAsNotApplied);
+}
+
 /** `defaultTtlMs` takes the place of the present TTL, for a key that is absent. */
 function operationOf(
   key: Uint8Array,
@@ -164,20 +172,19 @@ async function intactHead(
   const store = new PageStore(context, options);
   const head = await readHead(store, key, id);
   if (head === undefined || (await store.get(key))?.version === version) return head;
-  const group = await store.groupOf(key);
+  const address = addressOfKey(await context.ready(options), key);
   let linkWrites = 0;
   let before: HistoryPosition | undefined;
   do {
-    const query = { ...filterOf(rangeOfKey(key), Infinity), before, isDetailed: true } as const;
-    const { reply } = await context.submit(query, options, undefined, { group, splits: 0 });
-    if (reply.type !== 'history' || reply.reach === undefined) throw unexpected(reply);
-    for (const { revision, value, previous, details } of reply.changes) {
+    const query = { ...filterOf(rangeOfKey(key), Infinity), before };
+    const page: DetailedPage = await readDetailedPage(context, options, address, query);
+    for (const { revision, value, previous, details } of page.changes) {
       if (revision > version && value !== undefined && linkOf(value) === id) linkWrites += 1;
       if (linkWrites > head.reverts || details?.isPurged === true) return undefined;
       if (revision === version || previous?.version === version)
-        return isCompleteAfter(reply.reach, bytesToMapKey(key), revision) ? head : undefined;
+        return isCompleteAfter(page.reach, bytesToMapKey(key), revision) ? head : undefined;
     }
-    before = reply.next;
+    before = page.next;
   } while (before !== undefined);
   return undefined;
 }
@@ -206,7 +213,7 @@ async function lookUp(
   const layout = await currentLayout(context, await context.ready(options), options, 'pastDeadlines');
   const hasDeadlines = supports(layout, 'pastDeadlines') || undefined;
   const filter = { ...filterOf(rangeOfKey(key), 1, 0, version), isDetailed: true, hasDeadlines } as const;
-  const history = new GroupHistory(context, options, filter, { group: groupOfKey(layout, key) });
+  const history = new GroupHistory(context, options, filter, addressOfKey(layout, key));
   await history.fill();
   if (history.newest === undefined) return current;
   const change = history.newest;
@@ -227,7 +234,7 @@ async function notInHistory(
   version: Version,
   options: CallOptions,
 ): Promise<KvorumError> {
-  const versions = await newestVersions(context, key, options).catch(throwAsNotApplied);
+  const versions = await beforeWrite(() => newestVersions(context, key, options));
   const listed = `${versions.slice(0, LISTED_MAX).join(', ')}${versions.length > LISTED_MAX ? ' and older ones' : ''}`;
   const cause = `the history has no version ${version} of this key: it is no longer retained, or the key never had it`;
   const remedy =
@@ -239,10 +246,11 @@ async function notInHistory(
 
 /** Returns the versions that a revert would accept, newest first. It stops after one more than `LISTED_MAX`. */
 async function newestVersions(context: ClientContext, key: Uint8Array, options: CallOptions): Promise<string[]> {
-  const { reply, group } = await context.submit({ type: 'ttl', key }, options);
+  const { reply } = await context.submit({ type: 'ttl', key }, options);
   if (reply.type !== 'ttl') throw unexpected(reply);
   const versions = new Set(reply.found && [`${reply.found.version}`]);
-  const history = new GroupHistory(context, options, filterOf(rangeOfKey(key), LISTED_MAX + 1), { group });
+  const address = addressOfKey(await context.ready(options), key);
+  const history = new GroupHistory(context, options, filterOf(rangeOfKey(key), LISTED_MAX + 1), address);
   while (versions.size <= LISTED_MAX) {
     await history.fill();
     if (history.newest === undefined) break;

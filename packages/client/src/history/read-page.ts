@@ -1,0 +1,86 @@
+/**
+ * Reads a page of a group's history. The changes from before a split stay with the parent, so a child's history
+ * continues there. Callers see one history with one reach. Stateless.
+ */
+import type { Version } from '@kvorum/common';
+import type {
+  GroupAddress,
+  HistoryAnswer,
+  HistoryQuery,
+  HistoryReach,
+  InheritedHistory,
+  PastChange,
+} from '@kvorum/common/internal';
+import { NEVER } from '@kvorum/common/internal';
+import { unexpected } from '../calls/boundary/results.ts';
+import type { ClientContext } from '../calls/context.ts';
+import type { CallOptions } from '../calls/key-value.ts';
+
+export interface HistoryPage extends Omit<HistoryAnswer, 'type' | 'inherited'> {
+  /** The group's revision when it answered. */
+  readonly revision: Version;
+}
+
+export type DetailedPage = HistoryPage & { readonly reach: HistoryReach };
+
+/** Throws `GroupSplitError` if the address is outdated. The query's position is then valid in every heir. */
+export async function readHistoryPage(
+  context: ClientContext,
+  options: CallOptions,
+  address: GroupAddress,
+  query: HistoryQuery,
+): Promise<HistoryPage> {
+  const { reply } = await context.submit(query, options, undefined, address);
+  if (reply.type !== 'history') throw unexpected(reply);
+  const { changes, next, reach, logMs, inherited } = reply;
+  const own = { changes, next, reach, logMs, revision: reply.served.revision };
+  if (inherited === undefined) return own;
+
+  const cut = { segment: inherited.firstSegment, offset: 0 };
+  const askParent = (part: Partial<HistoryQuery>) => {
+    const parent = { ...address, group: inherited.parent };
+    return readHistoryPage(context, options, parent, { ...query, heir: query.heir ?? address.group, ...part });
+  };
+  if (changes.length > 0 || next !== undefined) {
+    const earlier = reach && (await askParent({ before: cut, sinceWallMs: NEVER }));
+    return { ...own, next: next ?? cut, reach: joinedReach(reach, inherited, earlier?.reach) };
+  }
+  const earlier = await askParent({ before: query.before && query.before.segment < cut.segment ? query.before : cut });
+  return {
+    ...own,
+    changes: earlier.changes.map((change) => withHome(change, inherited)),
+    next: earlier.next,
+    reach: joinedReach(reach, inherited, earlier.reach),
+  };
+}
+
+/** Like `readHistoryPage`, with the details of each change, and the reach. */
+export async function readDetailedPage(
+  context: ClientContext,
+  options: CallOptions,
+  address: GroupAddress,
+  query: HistoryQuery,
+): Promise<DetailedPage> {
+  const page = await readHistoryPage(context, options, address, { ...query, isDetailed: true });
+  if (page.reach === undefined) throw unexpected({ type: 'history' });
+  return { ...page, reach: page.reach };
+}
+
+/** What the parent has lost since the split concerns the child only up to the split. */
+function joinedReach(
+  own: HistoryReach | undefined,
+  { revision, timeMs }: InheritedHistory,
+  parents: HistoryReach | undefined,
+): HistoryReach | undefined {
+  if (own === undefined || parents === undefined) return undefined;
+  return {
+    ...own,
+    floor: Math.max(own.floor, Math.min(parents.floor, revision)),
+    sinceMs: Math.max(own.sinceMs, Math.min(parents.sinceMs, timeMs)),
+  };
+}
+
+/** Names the group that has decided the change, so that its transaction keeps its id. */
+function withHome(change: PastChange, { parent }: InheritedHistory): PastChange {
+  return change.details?.home === 0 ? { ...change, details: { ...change.details, home: parent } } : change;
+}
