@@ -31,6 +31,7 @@ const request: fc.Arbitrary<WatchRequest> = fc.record({
   type: is('watch'),
   target,
   groups: fc.array(fc.record({ group, from: optional(revision) }), { maxLength: 4 }),
+  splits: optional(fc.integer({ min: 1, max: 10 })),
 });
 
 const keyed = { revision: fc.integer({ min: 101, max: 200 }), key: bytes };

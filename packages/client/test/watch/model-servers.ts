@@ -33,6 +33,7 @@ export type Fault = 'down' | 'silent' | 'isolated';
 
 interface Stream {
   readonly node: NodeId;
+  readonly splits: number;
   readonly groups: Map<GroupId, { sent: Version | undefined; sentMs: number }>;
   readonly onPushed: OnPushed;
   readonly done: (answer: Answer) => void;
@@ -95,6 +96,7 @@ export class ModelServers implements WatchHost {
   readonly #links = NODES.map(() => ({}));
   readonly #groups = GROUPS.map(() => new ModelGroup());
   readonly #faults = new Map<NodeId, { fault: Fault; sinceMs: number; revisions: Version[] }>();
+  readonly #formerCounts: number[] = [];
   #layout = this.#currentLayout();
   #seed: number;
 
@@ -115,6 +117,12 @@ export class ModelServers implements WatchHost {
     return this.#groups[id - 1] as ModelGroup;
   }
 
+  /** Doubles the groups. The keys stay where they are, and the host's layout stays until it is refreshed. */
+  split(): void {
+    this.#formerCounts.push(this.#groups.length);
+    this.#groups.push(...this.#groups.map(({ revision }) => Object.assign(new ModelGroup(), { revision })));
+  }
+
   setFault(node: NodeId, fault: Fault | undefined): void {
     const revisions = this.#groups.map(({ revision }) => revision);
     if (fault === undefined) this.#faults.delete(node);
@@ -131,7 +139,11 @@ export class ModelServers implements WatchHost {
   }
 
   layout = (): Layout => this.#layout;
-  refreshLayout = (): void => void (this.#layout = this.#currentLayout());
+  onLayout: ((layout: Layout) => void) | undefined;
+  refreshLayout = (): void => {
+    this.#layout = this.#currentLayout();
+    this.clock.defer(() => this.onLayout?.(this.#layout));
+  };
   leaderOf = (): NodeId => 0;
   isReachable = (node: NodeId): boolean => this.#faults.get(node)?.fault !== 'down';
   attemptTimeoutMs = (): number => this.timings.attemptTimeoutMs;
@@ -141,7 +153,7 @@ export class ModelServers implements WatchHost {
 
   open(node: NodeId, request: WatchRequest, credit: number, onPushed: OnPushed, done: Stream['done']): ReplyStream {
     const groups = new Map(request.groups.map(({ group, from }) => [group, { sent: from, sentMs: -Infinity }]));
-    const stream = { node, groups, credit, onPushed, done };
+    const stream = { node, splits: request.splits ?? 0, groups, credit, onPushed, done };
     this.streams.add(stream);
     this.openedMs.push(this.clock.monotonicMs());
     return { grant: (bytes) => (stream.credit += bytes), cancel: () => this.streams.delete(stream) };
@@ -184,7 +196,7 @@ export class ModelServers implements WatchHost {
     stream.onPushed({ type: 'watched', parts }, bytes);
   }
 
-  #part({ node, groups }: Stream, group: GroupId): WatchPart | undefined {
+  #part({ node, splits, groups }: Stream, group: GroupId): WatchPart | undefined {
     const model = this.group(group);
     const cursor = groups.get(group) ?? { sent: undefined, sentMs: 0 };
     const nowMs = this.clock.monotonicMs();
@@ -194,7 +206,7 @@ export class ModelServers implements WatchHost {
       groups.delete(group);
       return { type: 'ended', group, end };
     };
-    if (!model.members.includes(node)) return ended({ type: 'moved', epoch: 2 });
+    if (!model.members.includes(node) || splits < this.#formerCounts.length) return ended({ type: 'moved', epoch: 2 });
     if (isolation !== undefined && (cursor.sent ?? Infinity) > applied) return ended({ type: 'unavailable' });
     const from = cursor.sent ?? applied;
     if (from > applied) return ended({ type: 'future', revision: applied });
@@ -225,6 +237,7 @@ export class ModelServers implements WatchHost {
       clusterVersion: 7,
       routing: 'tag',
       nodes: [],
+      formerCounts: this.#formerCounts.length === 0 ? undefined : [...this.#formerCounts],
       groups: groups.map((members, id) => ({ id, members, protocol: 'sequence-paxos' })),
     };
   }

@@ -7,27 +7,32 @@
 import type { Reader, Writer } from '../encoding/codec.ts';
 import { DecodeError } from '../encoding/codec.ts';
 import { readKind, readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
+import { SPLITS_MAX } from '../layout/splits.ts';
 import { FRAME_BYTES_MAX, PARTITIONS_MAX } from '../settings/limits.ts';
 import { checkChanges } from './changes.ts';
 import type { LargeCommit, WatchEnd, WatchPart, WatchReply, WatchRequest, WatchTarget } from './watch-protocol.ts';
 import { floorReasons, LARGE_COMMITS_MAX } from './watch-protocol.ts';
 
-const targetKinds = ['key', 'range', 'lock', 'expiries'] as const;
+/** `after-splits` and a number precede the target if the sender's layout has had that many splits. */
+const targetKinds = ['key', 'range', 'lock', 'expiries', 'after-splits'] as const;
 const partKinds = ['progress', 'ended', 'large-progress'] as const;
 const endKinds = ['compacted', 'future', 'moved', 'unavailable'] as const;
 
-export function writeWatchRequest(writer: Writer, { target, groups }: WatchRequest): void {
+export function writeWatchRequest(writer: Writer, { target, groups, splits = 0 }: WatchRequest): void {
+  if (splits > 0) writer.u8(targetKinds.indexOf('after-splits')).uint(splits);
   writeTarget(writer, target);
   writer.list(groups, (_, { group, from }) => writeOptionalUint(writer.uint(group), from));
 }
 
 export function readWatchRequest(reader: Reader): WatchRequest {
-  const target = readTarget(reader);
+  const first = readKind(reader, targetKinds);
+  const splits = first === 'after-splits' ? reader.uint(SPLITS_MAX) : undefined;
+  const target = readTarget(reader, splits === undefined ? first : readKind(reader, targetKinds));
   const groups = reader.list(PARTITIONS_MAX, () => ({
     group: reader.uint(PARTITIONS_MAX),
     from: readOptionalUint(reader),
   }));
-  return { type: 'watch', target, groups };
+  return { type: 'watch', target, groups, splits };
 }
 
 export function writeWatchReply(writer: Writer, { parts }: WatchReply): void {
@@ -67,8 +72,8 @@ function writeTarget(writer: Writer, target: WatchTarget): void {
 }
 
 /** Copies the keys: a watch lasts long, and must not keep its frame in memory. */
-function readTarget(reader: Reader): WatchTarget {
-  const type = readKind(reader, targetKinds);
+function readTarget(reader: Reader, type: (typeof targetKinds)[number]): WatchTarget {
+  if (type === 'after-splits') throw new DecodeError('a watch names its splits twice');
   if (type === 'expiries') return { type };
   const key = reader.keptBytes(FRAME_BYTES_MAX);
   switch (type) {

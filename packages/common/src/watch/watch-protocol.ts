@@ -10,6 +10,7 @@
  *    may omit it if the last part was caught up, nothing has changed since, and another stream of the connection gets
  *    a part of the group.
  * 4. `ended` is the group's last part, and may be its first. The reply that ends the last group ends the stream.
+ * 5. A member sends progress only while its replica has had exactly the request's number of splits.
  *
  * A `refused` reply ends the stream for all groups, at its start or later (a revoked token).
  */
@@ -54,6 +55,8 @@ export interface WatchRequest {
   readonly type: 'watch';
   readonly target: WatchTarget;
   readonly groups: readonly WatchStart[];
+  /** The number of splits in the layout that has given the groups. Undefined stands for 0. */
+  readonly splits?: number | undefined;
 }
 
 /** Why a member has no changes at or below its floor. A reason's index is its tag on the wire. @internal */
@@ -82,9 +85,9 @@ export type WatchEnd =
    * it.
    */
   | { readonly type: 'future'; readonly revision: Version }
-  /** This node is not, or no longer, a member of the group in its layout of that epoch. */
+  /** This node is not, or no longer, a member of the group in its layout of that epoch, or the group has split. */
   | { readonly type: 'moved'; readonly epoch: number }
-  /** This member could not confirm or reach the starting revision in time. Try another member. */
+  /** This member could not confirm or reach the starting revision in time, or lacks a split. Try another member. */
   | { readonly type: 'unavailable' };
 
 /**

@@ -96,8 +96,9 @@ export interface WatchResetEvent extends WatchPoint {
   readonly type: 'reset';
   /**
    * Why changes were missed. `compacted`: no replica retains them. `recovered`: the cluster was restored or recovered.
+   * `split`: a split has given the watched keys to other partitions.
    */
-  readonly reason: 'compacted' | 'recovered';
+  readonly reason: 'compacted' | 'recovered' | 'split';
   /** The partition that caused the reset. */
   readonly group: GroupId;
 }

@@ -9,7 +9,7 @@ import { isCaughtUp } from '@kvorum/common/internal';
 import type { WatchHost } from './watch-host.ts';
 import type { Service } from './watch-traffic.ts';
 
-export type ResetReason = 'compacted' | 'recovered';
+export type ResetReason = 'compacted' | 'recovered' | 'split';
 
 export class FollowedGroup {
   readonly group: GroupId;

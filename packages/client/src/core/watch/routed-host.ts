@@ -4,6 +4,7 @@
 import type { ScanQuery } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
+import { splitsOf } from '@kvorum/common/internal';
 import type { Channels } from '../routing/channels.ts';
 import type { ClientPorts } from '../routing/client-ports.ts';
 import type { Routes } from '../routing/routes.ts';
@@ -40,7 +41,8 @@ export function routedHost(ports: ClientPorts, routes: Routes, channels: Channel
           else if (outcome.type === 'page') done({ ...outcome, revision: outcome.served.revision });
           else done(new KvorumError('bad-request', `unexpected reply type from the server: ${outcome.type}`));
         });
-      const call = reader.submit(query, timings.watchReadTimeoutMs, onOutcome, undefined, { group, splits: 0 });
+      const address = { group, splits: splitsOf(routes.layout ?? {}) };
+      const call = reader.submit(query, timings.watchReadTimeoutMs, onOutcome, undefined, address);
       return () => {
         isCancelled = true;
         reader.cancel(call);

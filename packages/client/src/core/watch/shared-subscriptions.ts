@@ -139,6 +139,7 @@ function fanOut(members: ReadonlySet<Member>): ChangeListener {
     },
     onStart: (group, revision) => tell((each) => each.onStart?.(group, revision)),
     onReset: (group, reason) => tell((each) => each.onReset(group, reason)),
+    onSplit: (layout) => tell((each) => each.onSplit?.(layout)),
     onStale: (groups, ageMs) => tell((each) => each.onStale?.(groups, ageMs)),
     onResumed: () => tell((each) => each.onResumed?.()),
     onError: (error) => tell((each) => each.onError(error)),

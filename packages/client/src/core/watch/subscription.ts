@@ -14,11 +14,13 @@
  * 4. Nothing is called back after `close` or `onError`.
  * 5. An attempt counts against the client's pacing until its first progress, or until the back-off after its failure
  *    has passed.
+ * 6. A stream names the splits of the last layout that the listener has been told of.
  */
 import type {
   CancelTimer,
   Change,
   GroupId,
+  Layout,
   NodeId,
   ReplyBody,
   Version,
@@ -29,7 +31,7 @@ import type {
 } from '@kvorum/common';
 import { copyBytes, decodeChanges, KvorumError } from '@kvorum/common';
 import type { LargeCommit } from '@kvorum/common/internal';
-import { checkInvariant } from '@kvorum/common/internal';
+import { checkInvariant, splitsOf } from '@kvorum/common/internal';
 import type { Answer, ReplyStream } from '../links/node-link.ts';
 import type { ResetReason } from './followed-group.ts';
 import { FollowedGroup } from './followed-group.ts';
@@ -49,6 +51,11 @@ export interface SubscriptionListener {
   onStart?(group: GroupId, revision: Version): void;
   /** Changes of `group` are lost. Every group starts again at the present. */
   onReset(group: GroupId, reason: ResetReason): void;
+  /**
+   * The layout has a further split. The listener must close the subscription if its target has other groups now. A
+   * listener without this method gets `onReset`.
+   */
+  onSplit?(layout: Layout): void;
   /** A group has had no proof of freshness for `watchStaleMs`. Alternates with `onResumed`. */
   onStale?(groups: readonly GroupId[], ageMs: number): void;
   /** No group is stale any more. */
@@ -104,9 +111,10 @@ export class Subscription {
   /** When the last pause ended. */
   #resumedMs = -Infinity;
   #resets = 0;
+  #splits: number;
   #isClosed = false;
 
-  /** The layout must be known. The owner calls `check` periodically. */
+  /** `starts` must follow the host's present layout. The owner calls `check` periodically, and `onLayout`. */
   constructor(
     host: WatchHost,
     traffic: WatchTraffic,
@@ -120,6 +128,7 @@ export class Subscription {
     this.target = target;
     this.#listener = listener;
     this.#onClosed = onClosed;
+    this.#splits = splitsOf(host.layout() ?? {});
     this.#groups = starts.map(({ group, from }) => new FollowedGroup(host, group, from));
     this.#place(this.#groups);
   }
@@ -187,6 +196,14 @@ export class Subscription {
       this.#queued.push(...streams.flatMap((stream) => this.#cancel(stream)));
       this.#placeQueued();
     });
+  }
+
+  onLayout(layout: Layout): void {
+    const [first] = this.#groups;
+    if (first === undefined || splitsOf(layout) <= this.#splits) return;
+    this.#splits = splitsOf(layout);
+    if (this.#listener.onSplit === undefined) this.#reset(first.group, 'split');
+    else this.#listener.onSplit(layout);
   }
 
   /** Reports stale groups, and moves groups away from members that make no progress. */
@@ -297,7 +314,7 @@ export class Subscription {
       services: this.#traffic.servicesOf(node),
       replies: host.open(
         node,
-        { type: 'watch', target: this.target, groups: starts },
+        { type: 'watch', target: this.target, groups: starts, splits: this.#splits },
         credit,
         (body, bytes) => this.#onPushed(stream, body, bytes),
         (answer) => this.#onEnded(stream, answer),

@@ -14,10 +14,11 @@
  *    every group has started, or the buffer is full, or the watch is stale.
  * 6. The positions in a cursor of another cluster are never used. The watch resets if this cluster was restored, and
  *    fails otherwise.
+ * 7. The watch resets if a split has changed its set of groups, since it was opened or since its cursor was made.
  */
 import type { Change, GroupId, Layout, PageEntry, Version, WatchStart } from '@kvorum/common';
 import { FENCE_REVISION_JUMP, KvorumError } from '@kvorum/common';
-import { checkInvariant } from '@kvorum/common/internal';
+import { checkInvariant, countsOf, layoutAfter } from '@kvorum/common/internal';
 import type { Cursor, Load } from './cursor.ts';
 import type { ResetReason } from './followed-group.ts';
 import type { Delivery, HeldBudget } from './held-changes.ts';
@@ -58,6 +59,7 @@ export interface WatcherOwner {
 }
 
 const EMPTY = new Uint8Array(0);
+const OTHER_PARTITIONS = 'names other partitions than those of the watched keys';
 
 export class Watcher {
   readonly #owner: WatcherOwner;
@@ -122,7 +124,7 @@ export class Watcher {
     return this.#held.bytes + this.#buffer.bytes;
   }
 
-  /** Called once, when the layout is known. */
+  /** Called when the layout is known. */
   begin(layout: Layout): void {
     const { keys, start } = this.#spec;
     const groups = groupsOf(keys, layout);
@@ -139,28 +141,11 @@ export class Watcher {
       this.#taken = { trail: this.#journal.trail };
       const [missed] = this.#unstarted.keys();
       if (typeof start !== 'string' && !start.isLoading && missed !== undefined) this.#reset(missed, 'compacted');
-    } else return this.#refuseCursor('names other partitions than those of the watched keys');
+    } else if (precedesSplit(first, keys, layout)) this.#reset(firstGroupOf(first), 'split');
+    else if (first.groups.some(({ group }) => group >= layout.groups.length)) return this.#awaitSplit(groups);
+    else return this.#refuseCursor(OTHER_PARTITIONS);
     for (const group of this.#unstarted.keys()) this.#unstarted.set(group, this.#owner.holdWrites(group));
-    const starts = groups.map((group) => ({
-      group,
-      from: this.#unstarted.has(group) ? undefined : this.#journal.positionOf(group).revision,
-    }));
-    this.#subscription = this.#owner.subscribe(keys, starts, {
-      onProgress: (group, from, to, changes, largeCommits) =>
-        this.#onProgress(group, { from, to, changes, largeCommits }),
-      onStart: (group, revision) => this.#start(group, revision),
-      hasBacklog: () => !this.#buffer.isEmpty || !this.#held.isEmpty,
-      onReset: (group, reason) => {
-        this.#reset(group, reason);
-        this.#publish();
-      },
-      onStale: (stale, ageMs) => this.onStale(stale, ageMs),
-      onResumed: () => this.#onResumed(),
-      onError: (error) => this.fail(error),
-    });
-    // A new subscription knows nothing of the wait for the layout.
-    if (this.#isStale) this.#subscription.markStale();
-    this.#publish();
+    this.#follow(groups);
   }
 
   take(): WatchItem | undefined {
@@ -192,6 +177,70 @@ export class Watcher {
   close(): void {
     this.#buffer.clear();
     if (!this.#isClosed) this.#stop();
+  }
+
+  #follow(groups: readonly GroupId[]): void {
+    const starts = groups.map((group) => ({
+      group,
+      from: this.#unstarted.has(group) ? undefined : this.#journal.positionOf(group).revision,
+    }));
+    this.#subscribe(starts, {
+      onProgress: (group, from, to, changes, largeCommits) =>
+        this.#onProgress(group, { from, to, changes, largeCommits }),
+      onStart: (group, revision) => this.#start(group, revision),
+      hasBacklog: () => !this.#buffer.isEmpty || !this.#held.isEmpty,
+      onReset: (group, reason) => {
+        this.#reset(group, reason);
+        this.#publish();
+      },
+      onSplit: (layout) => this.#onSplit(layout),
+    });
+  }
+
+  /**
+   * Handles a cursor with groups that the layout lacks. Either the layout is stale, and the members say so, or they
+   * serve every group, and the cursor is wrong.
+   */
+  #awaitSplit(groups: readonly GroupId[]): void {
+    const unserved = new Set(groups);
+    const starts = groups.map((group) => ({ group, from: undefined }));
+    this.#subscribe(starts, {
+      onProgress: (group) => {
+        unserved.delete(group);
+        if (unserved.size === 0) this.#refuseCursor(OTHER_PARTITIONS);
+      },
+      onReset: () => undefined,
+      onSplit: (layout) => this.begin(layout),
+    });
+  }
+
+  /** Replaces the subscription. */
+  #subscribe(starts: readonly WatchStart[], listener: Omit<ChangeListener, 'onError'>): void {
+    this.#subscription?.close();
+    this.#subscription = this.#owner.subscribe(this.#spec.keys, starts, {
+      ...listener,
+      onStale: (stale, ageMs) => this.onStale(stale, ageMs),
+      onResumed: () => this.#onResumed(),
+      onError: (error) => this.fail(error),
+    });
+    // A new subscription knows nothing of the earlier wait.
+    if (this.#isStale) this.#subscription.markStale();
+    this.#publish();
+  }
+
+  #onSplit(layout: Layout): void {
+    const former = this.#blank;
+    const groups = groupsOf(this.#spec.keys, layout);
+    if (hasGroups(former, groups)) return;
+    // The state that follows the reset covers the writes that have waited.
+    const releases = [...this.#unstarted.values()];
+    this.#unstarted.clear();
+    this.#loading.clear();
+    this.#blank = unstarted(layout.clusterId, groups, true);
+    this.#unaccepted &&= new Set(groups);
+    this.#reset(firstGroupOf(former), 'split');
+    this.#follow(groups);
+    for (const releaseWrites of releases) releaseWrites?.();
   }
 
   #refuseCursor(problem: string): void {
@@ -352,6 +401,15 @@ function unstarted(clusterId: string, groups: readonly GroupId[], isLoading: boo
     isLoading,
     groups: groups.map((group) => ({ group, revision: undefined, skip: 0, load: undefined })),
   };
+}
+
+function firstGroupOf({ groups }: Cursor): GroupId {
+  return groups[0]?.group ?? 0;
+}
+
+/** Whether the cursor has the groups that held the keys under an earlier count of partitions. */
+function precedesSplit(cursor: Cursor, keys: KeySelection, layout: Layout): boolean {
+  return countsOf(layout).some((_, splits) => hasGroups(cursor, groupsOf(keys, layoutAfter(layout, splits))));
 }
 
 function hasGroups(cursor: Cursor, groups: readonly GroupId[]): boolean {

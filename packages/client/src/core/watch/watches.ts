@@ -104,6 +104,7 @@ export class Watches {
   }
 
   onLayout(layout: Layout): void {
+    for (const subscription of this.#subscriptions.keys()) subscription.onLayout(layout);
     for (const watcher of this.#awaitingLayout.keys()) {
       this.#awaitingLayout.delete(watcher);
       watcher.begin(layout);

@@ -3,14 +3,14 @@
  */
 import type { GroupReply, Layout, Limits, WatchRequest, WatchTarget } from '@kvorum/common';
 import { groupOfKey, METADATA_GROUP, NO_KEY } from '@kvorum/common';
-import { keyValueProblem } from '@kvorum/common/internal';
+import { keyValueProblem, layoutAfter } from '@kvorum/common/internal';
 import type { ProtocolTable } from '../../replication/replication-protocol.ts';
 import { protocolOf } from '../../replication/replication-protocol.ts';
 import { refusal, wrongGroup } from '../../messages/replies.ts';
 
 /** Returns the refusal of an invalid request, or undefined for a valid one. */
 export function checkWatch(
-  { target, groups }: WatchRequest,
+  { target, groups, splits = 0 }: WatchRequest,
   layout: Layout,
   protocols: ProtocolTable,
   limits: Limits,
@@ -29,10 +29,11 @@ export function checkWatch(
     return refusal('bad-request', 'a watch must name at least one group, and no group twice');
   }
   const key = routingKeyOf(target);
+  const routed = layoutAfter(layout, splits);
   for (const { group } of groups) {
     if (group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
-    if (group >= layout.groups.length) return wrongGroup(layout, `there is no group ${group}`);
-    if (key !== undefined && groupOfKey(layout, key) !== group)
+    if (group >= routed.groups.length) return wrongGroup(layout, `there is no group ${group}`);
+    if (key !== undefined && groupOfKey(routed, key) !== group)
       return wrongGroup(layout, `the key is not in group ${group}`);
   }
   return undefined;
