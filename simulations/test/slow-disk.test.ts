@@ -61,7 +61,7 @@ it('a node whose slow disk keeps it behind refuses an export until it has every 
     const keys: Uint8Array[] = [];
     let last;
     const onPage = ({ entries }) => keys.push(...entries.map((entry) => entry.key));
-    core.export(groupOfKey(core.layout, key), 1e6, onPage, ({ body }) => (last = body), 1);
+    core.export({ group: groupOfKey(core.layout, key), splits: 0 }, 1e6, onPage, ({ body }) => (last = body), 1);
     world.runUntil(() => last !== undefined, 10_000);
     return last.code ?? keys;
   };

@@ -89,10 +89,10 @@ describe('a member that fails', () => {
     const refusal = { type: 'refused', code, message: 'not now', leader: 0, epoch: 0 } as const;
     let left = times;
     const core: Pick<ClientCore, 'export'> = {
-      export(group, credit, onPage, done, member) {
-        const fails = group === 2 && member === 2 && left-- > 0;
+      export(address, credit, onPage, done, member) {
+        const fails = address.group === 2 && member === 2 && left-- > 0;
         return healthy.export(
-          group,
+          address,
           credit,
           onPage,
           fails ? () => done({ type: 'reply', body: refusal }) : done,

@@ -197,7 +197,7 @@ export class LevelLoad {
       isOver = true;
     };
     const stream = client.core.export(
-      group,
+      { group, splits: 0 },
       EXPORT_CREDIT_BYTES,
       (body, bytes) => {
         if (body.type !== 'page') return;

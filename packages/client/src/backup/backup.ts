@@ -33,7 +33,7 @@ import { listMarkedIndexes, readMarks } from './saved-marks.ts';
 import { beginSettingsSection } from './settings-section.ts';
 import { countUserKeys } from './key-counts.ts';
 import type { WaitNotices } from './wait-notices.ts';
-import { addressOf } from '../core/routing/addresses.ts';
+import { addressesOf, addressOf, GroupSplitError, heirsAfter } from '../core/routing/addresses.ts';
 
 /** Options of `backup`, `restore` and `verify`. */
 export interface BackupOptions {
@@ -127,6 +127,11 @@ interface Counts {
   readonly userKeys: number;
 }
 
+interface Totals extends Counts {
+  /** The number of complete sections. */
+  readonly groups: number;
+}
+
 /** Yields encoded blocks. */
 type Blocks<Result> = AsyncGenerator<Uint8Array, Result, undefined>;
 
@@ -147,22 +152,21 @@ export async function* backupOf(
   const settings = { ...given, elapsedMs: () => Math.floor(clock.monotonicMs() - startMs) };
   yield encodeBlock({ type: 'begin', clusterId: layout.clusterId, madeMs: clock.wallMs() });
   const settingsSection = beginSettingsSection(settings.readClusterSettings);
-  const groups = dataGroups(layout);
-  let totals: (Counts & { readonly groups: number }) | undefined;
+  let totals: Totals | undefined;
   let obstacle: KvorumError | undefined;
   try {
     if (usesSnapshot(layout)) totals = { groups: 1, ...(yield* snapshotSection(core, settings)) };
   } catch (error) {
     if (!isObstacle(error)) throw error;
-    if (groups.length === 1) {
+    if (dataGroups(core.layout ?? layout).length === 1) {
       // The export is as good a backup, but needs a quorum too.
       if (error.code === 'unavailable') throw error;
     } else if (settings.needsSnapshot ?? error.code !== 'unsupported') throw noSnapshot(error);
     else obstacle = error;
   }
   const pages = new MissingPages();
-  if (totals === undefined) yield* marksBeforeExports(core, layout, settings);
-  totals ??= { groups: groups.length, ...(yield* groupSections(core, groups, settings, pages)) };
+  if (totals === undefined) yield* marksBeforeExports(core, settings);
+  totals ??= yield* groupSections(core, obstacle !== undefined, settings, pages);
   // In a per-partition backup, a renamed collection's link and pages can be of different moments.
   const checkLinks = () => pages.areVoidInCluster(settings.readValue);
   const isWhole = obstacle === undefined || (await retryAsync(retries(settings), checkLinks, settings.signal));
@@ -212,41 +216,61 @@ function snapshotSection(core: ClientCore, settings: SectionSettings): Blocks<Co
 }
 
 /** A record that is older than the backup and has no mark yet has its entries in every later export. */
-async function* marksBeforeExports(core: ClientCore, layout: Layout, settings: Settings): Blocks<void> {
+async function* marksBeforeExports(core: ClientCore, settings: Settings): Blocks<void> {
   const { signal, timeoutMs } = settings;
+  const layout = core.layout as Layout;
   const ask: AskGroup = async (group, query) => {
     const attempt = () =>
       toPromise(submitting(core, query, { address: addressOf(layout, group) }), signal, undefined, timeoutMs);
     return (await retryAsync(retries(settings), attempt, signal)).reply;
   };
-  for await (const block of readMarks(await listMarkedIndexes(layout, ask), ask)) yield encodeBlock(block);
+  try {
+    for await (const block of readMarks(await listMarkedIndexes(layout, ask), ask)) yield encodeBlock(block);
+  } catch (error) {
+    if (!(error instanceof GroupSplitError)) throw error;
+    // A mark that is saved twice does no harm.
+    yield* marksBeforeExports(core, settings);
+  }
 }
 
-/** Adds the saved entries to `pages`. */
+/**
+ * Adds the saved entries to `pages`. Without `mayBeSeveral`, the backup must be of one instant, so it fails if its only
+ * group is split before the export begins.
+ */
 async function* groupSections(
   core: ClientCore,
-  groups: readonly GroupId[],
+  mayBeSeveral: boolean,
   settings: SectionSettings,
   pages: MissingPages,
-): Blocks<Counts> {
+): Blocks<Totals> {
+  const layout = core.layout as Layout;
+  const queue = addressesOf(layout);
+  if (!mayBeSeveral && queue.length > 1) throw new GroupSplitError(layout);
+  let groups = 0;
   let keys = 0;
   let userKeys = 0;
   const onProgress = (ofGroup: number): void => settings.onProgress(keys + ofGroup);
-  for (const group of groups) {
+  for (const address of queue) {
     const read = async function* (): AsyncGenerator<Part, void, undefined> {
       const ofAttempt = new MissingPages();
-      for await (const part of exportGroup(core, group, settings)) {
+      for await (const part of exportGroup(core, address, settings)) {
         if (part.type === 'entries')
           for (const { key, value } of part.entries.filter(isWorthSaving)) ofAttempt.add(key, value);
         yield part;
       }
       pages.addAll(ofAttempt);
     };
-    const counts = yield* section(group, read, retries(settings), { ...settings, onProgress });
-    keys += counts.keys;
-    userKeys += counts.userKeys;
+    try {
+      const counts = yield* section(address.group, read, retries(settings), { ...settings, onProgress });
+      groups += 1;
+      keys += counts.keys;
+      userKeys += counts.userKeys;
+    } catch (error) {
+      if (!mayBeSeveral) throw error;
+      queue.push(...heirsAfter(error, address));
+    }
   }
-  return { keys, userKeys };
+  return { groups, keys, userKeys };
 }
 
 /** Starts a new section for each attempt. Returns the counts of the complete one. */

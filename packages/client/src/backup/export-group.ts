@@ -2,8 +2,10 @@
  * Streams the keys of a group as of one revision, at the pace of the consumer. Backup and verify share this code and
  * its retry policy.
  */
-import type { Clock, GroupId, NodeId, Version } from '@kvorum/common';
+import type { Clock, NodeId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
+import { splitsOf } from '@kvorum/common/internal';
 import type { ClientCore, ClientTimings } from '../core/index.ts';
 import type { RetryPolicy } from '../core/steps/retry.ts';
 import { errorOf } from '../core/procedures/snapshot-attachment.ts';
@@ -11,6 +13,7 @@ import { setStallDeadline } from '../core/steps/steps.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
 import { cancelled, onAbort } from '../calls/boundary/bridge.ts';
 import { timeSlice } from '../calls/boundary/time-slices.ts';
+import { GroupSplitError } from '../core/routing/addresses.ts';
 
 export interface ExportSettings {
   readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>;
@@ -27,19 +30,23 @@ export type Part =
 
 export function exportRetries({ timings }: ExportSettings): RetryPolicy {
   const { backupPauseMsMin: pauseMsMin, backupPauseMsMax: pauseMsMax, backupAttemptsMax } = timings;
-  return { pauseMsMin, pauseMsMax, mayRetry: ({ retryable }, attempt) => retryable && attempt < backupAttemptsMax };
+  const mayRetry: RetryPolicy['mayRetry'] = (error, attempt) =>
+    error.retryable && !(error instanceof GroupSplitError) && attempt < backupAttemptsMax;
+  return { pauseMsMin, pauseMsMax, mayRetry };
 }
 
 /**
  * Yields the group's entries in key order, from `member` or else from any member. Throws a retryable error if that
- * member is lost.
+ * member is lost, and a `GroupSplitError` if the address is outdated. An export that has begun outlasts a split.
  */
 export async function* exportGroup(
   core: ClientCore,
-  group: GroupId,
+  address: GroupAddress,
   { timeoutMs, signal, timings, clock }: ExportSettings,
   member?: NodeId,
 ): AsyncGenerator<Part, void, undefined> {
+  const { layout } = core;
+  if (layout !== undefined && splitsOf(layout) > address.splits) throw new GroupSplitError(layout);
   const came: { readonly part: Part | KvorumError; readonly bytes: number }[] = [];
   let wake = (): void => undefined;
   const add = (part: Part | KvorumError, bytes = 0): void => {
@@ -48,7 +55,7 @@ export async function* exportGroup(
   };
   let keys = 0;
   const stream = core.export(
-    group,
+    address,
     timings.backupCreditBytes,
     (body, bytes) => {
       if (body.type !== 'page') return;
@@ -68,7 +75,7 @@ export async function* exportGroup(
       if (came.length === 0) {
         const advancedMs = () => stream.advancedMs?.();
         const cancelTimer = setStallDeadline(clock, timeoutMs, advancedMs, () =>
-          add(new KvorumError('unavailable', `group ${group}: no data received for ${timeoutMs} ms`)),
+          add(new KvorumError('unavailable', `group ${address.group}: no data received for ${timeoutMs} ms`)),
         );
         await new Promise<void>((resolve) => (wake = resolve));
         cancelTimer();

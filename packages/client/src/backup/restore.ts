@@ -22,6 +22,7 @@ import type { RestoredTtls } from './restored-ttls.ts';
 import { hasExpired, ttlAfter, UNCHANGED_TTLS } from './restored-ttls.ts';
 import { restoreMarks } from './saved-marks.ts';
 import { countUserKeys } from './key-counts.ts';
+import { GroupSplitError } from '../core/routing/addresses.ts';
 
 export interface RestoreTarget {
   readonly layout: Layout;
@@ -43,7 +44,10 @@ export interface RestoreTarget {
 
 const START_OVER = 'restore into a new cluster, or delete all keys first';
 
-/** Returns the number of keys that it has left out as expired. */
+/**
+ * Returns the number of keys that it has left out as expired. After a `GroupSplitError`, a rerun under the new layout
+ * completes the restore, because each heir has its parent's marker.
+ */
 export async function restoreInto(
   target: RestoreTarget,
   backup: VerifiedBackup,
@@ -89,7 +93,7 @@ export async function restoreInto(
     remedy = '"status" shows whether a restore is unfinished';
     throw badRequest(obstacle);
   } catch (error) {
-    if (!(error instanceof KvorumError)) throw error;
+    if (!(error instanceof KvorumError) || error instanceof GroupSplitError) throw error;
     const message = `${error.message}; ${done} of ${backup.keys} keys were processed: ${remedy}`;
     const cause = error.code === 'cancelled' ? error.cause : error;
     throw new KvorumError(error.code, message, { cause, outcome: 'unknown' });

@@ -4,11 +4,14 @@
  */
 import type { GroupId, GroupLayout, NodeId, Version } from '@kvorum/common';
 import { KvorumError, nodeName } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
+import { splitsOf } from '@kvorum/common/internal';
 import type { ClientCore } from '../core/index.ts';
 import type { BackupEntry } from './backup-file.ts';
 import { retryAsync, withScope } from '../calls/boundary/bridge.ts';
 import type { ExportSettings } from './export-group.ts';
 import { exportGroup, exportRetries } from './export-group.ts';
+import { GroupSplitError, heirsAfter } from '../core/routing/addresses.ts';
 
 /** A key on which the replicas of a group disagree. */
 export interface Difference {
@@ -74,16 +77,26 @@ interface VerifySettings extends ExportSettings {
   readonly onProgress: (keys: number) => void;
 }
 
+/** `groups` must be those of the core's current layout. */
 export async function verifyGroups(
   core: ClientCore,
   groups: readonly GroupLayout[],
   settings: VerifySettings,
 ): Promise<Verification> {
   let total: Verification = { keys: 0, differences: [], differing: 0 };
-  for (const group of groups) {
-    // The group may have moved since the last attempt.
-    const attempt = () => verifyGroup(core, core.layout?.groups[group.id] ?? group, total, settings);
-    total = await retryAsync(exportRetries(settings), attempt, settings.signal);
+  const splits = splitsOf(core.layout ?? {});
+  const queue = groups.map(({ id }) => ({ group: id, splits }));
+  for (const address of queue) {
+    const attempt = () => {
+      // The group may have moved since the last attempt.
+      const { members } = (core.layout?.groups ?? groups).find(({ id }) => id === address.group) as GroupLayout;
+      return verifyGroup(core, address, members, total, settings);
+    };
+    try {
+      total = await retryAsync(exportRetries(settings), attempt, settings.signal);
+    } catch (error) {
+      queue.push(...heirsAfter(error, address));
+    }
   }
   return total;
 }
@@ -91,7 +104,8 @@ export async function verifyGroups(
 /** Returns `before` plus the findings of this group. */
 async function verifyGroup(
   core: ClientCore,
-  { id: group, members }: GroupLayout,
+  address: GroupAddress,
+  members: readonly NodeId[],
   before: Verification,
   settings: VerifySettings,
 ): Promise<Verification> {
@@ -99,7 +113,7 @@ async function verifyGroup(
   let { keys, differing } = before;
   let states: MemberState[] = [];
   const compare = async (signal: AbortSignal): Promise<Verification> => {
-    states = members.map((node) => new MemberState(node, exportGroup(core, group, { ...settings, signal }, node)));
+    states = members.map((node) => new MemberState(node, exportGroup(core, address, { ...settings, signal }, node)));
     for (;;) {
       await Promise.all(states.map((state) => fill(state)));
       const key = firstKey(states);
@@ -110,7 +124,7 @@ async function verifyGroup(
       if (found.some((one, place) => found.slice(place + 1).some((other) => differ(one, other)))) {
         differing += 1;
         const versions = new Map(states.map(({ node }, place) => [node, found[place]?.entry?.version ?? 0]));
-        if (differing <= DIFFERENCES_MAX) differences.push({ group, key, versions });
+        if (differing <= DIFFERENCES_MAX) differences.push({ group: address.group, key, versions });
       }
       for (const state of states) if (isOf(state.first, key)) state.skip();
     }
@@ -127,7 +141,7 @@ async function fill(state: MemberState): Promise<void> {
   try {
     await state.fill();
   } catch (error) {
-    if (!(error instanceof KvorumError) || error.code === 'cancelled') throw error;
+    if (!(error instanceof KvorumError) || error instanceof GroupSplitError || error.code === 'cancelled') throw error;
     const message = `cannot verify ${nodeName(state.node)}: ${error.message}`;
     throw new KvorumError(error.code, message, { cause: error });
   }

@@ -1,7 +1,7 @@
 /**
  * Binds the operator's calls to a client: backup, restore, verify, inspect, cluster changes and tokens.
  */
-import type { Address } from '@kvorum/common';
+import type { Address, Layout } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
 import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import type { SavedMarks } from '../core/backup-blocks.ts';
@@ -22,6 +22,7 @@ import type { Client } from './client.ts';
 import { clusterChanges } from '../cluster/changes/cluster-changes.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 import type { ClusterContext } from '../cluster/status/survey.ts';
+import type { Execute } from '../calls/boundary/command-scope.ts';
 import { withCommands } from '../calls/boundary/command-scope.ts';
 import type { ClientContext } from '../calls/context.ts';
 import { exportRetries } from '../backup/export-group.ts';
@@ -54,6 +55,7 @@ import { layoutWithQuotas, quotaAdministration } from '../cluster/usage/quotas.t
 import { NO_QUOTAS, prepareQuotaRestore } from '../backup/restore-quotas.ts';
 import { wholeScope } from '../calls/client-scope.ts';
 import { asStored } from '../calls/boundary/large-redis-values.ts';
+import { repeatAfterSplit } from '../calls/across-splits.ts';
 
 const TOKEN_OPTIONS = { ...known.progress, tokens: true, onTokens: true, onKind: true } as const;
 const WITH_MARKS = 'a backup with unsettled records of an index';
@@ -146,7 +148,7 @@ export async function restore(
   const collections = new CollectionTtls();
   const backup = await openBackup(read, signal, { onEntries: (entries) => collections.add(entries) });
   options.onKind?.(backup.kind, warningOf(backup));
-  const layout = core.layout ?? (await context.ready(options));
+  if (core.layout === undefined) await context.ready(options);
   const prepare = async () => prepareTokenRestore(await clusterContext(context, options), backup.tokens, wantsTokens);
   const tokens = await retryAsync(exportRetries(settings), prepare, signal);
   core.goBeyond(backup.revision);
@@ -158,7 +160,7 @@ export async function restore(
     : NO_QUOTAS;
   const ttls = restartsTtls ? ttlsFromNow(context.clock) : ttlsFromBackup(backup, collections, context.clock);
   let outcome: SettingsOutcome | undefined;
-  const expired = await withCommands(core, layout, { timeoutMs, signal }, (execute) => {
+  const restoreBy = (layout: Layout, execute: Execute): Promise<number> => {
     const target: RestoreTarget = {
       layout,
       execute,
@@ -177,6 +179,10 @@ export async function restore(
       },
     };
     return restoreInto(target, backup, onProgress, ttls);
+  };
+  const expired = await repeatAfterSplit(() => {
+    const layout = core.layout as Layout;
+    return withCommands(core, layout, { timeoutMs, signal }, (execute) => restoreBy(layout, execute));
   });
   reportRestore(backup, { expired, tokens: await tokens.finish(), quotas, settings: outcome }, options);
   return backup.keys;
@@ -184,9 +190,12 @@ export async function restore(
 
 /** Sets saved marks for a partial restore. */
 export async function setMarks(context: ClientContext, marks: SavedMarks, options: CallOptions): Promise<void> {
-  const layout = await requireFeature(context, 'indexes', WITH_MARKS, options);
+  await requireFeature(context, 'indexes', WITH_MARKS, options);
   const limits = { timeoutMs: context.timeoutOf(options), signal: options.signal };
-  await withCommands(context.core, layout, limits, (execute) => restoreMarks(layout, execute, marks));
+  await repeatAfterSplit(() => {
+    const layout = context.core.layout as Layout;
+    return withCommands(context.core, layout, limits, (execute) => restoreMarks(layout, execute, marks));
+  });
 }
 
 function wantsRestartedTtls(options: RestoreOptions): boolean {
@@ -220,7 +229,8 @@ export async function verify(
   }
   warnOfUnknownOptions('verify', options, known.progress);
   await refuseNamedBackup(options);
-  const { groups } = context.core.layout ?? (await context.ready(options));
+  if (context.core.layout === undefined) await context.ready(options);
+  const { groups } = context.core.layout as Layout;
   const ofKeys = groups.filter(({ id }) => id !== METADATA_GROUP);
   return verifyGroups(context.core, ofKeys, backupSettings(context, options));
 }

@@ -7,7 +7,7 @@
  * has lost its cluster. Invariants: an operation completes once; no task is attempted before the layout is known, or
  * after `close`.
  */
-import type { Address, GroupId, Layout, NodeId, ReplyBody, RequestBody, Version } from '@kvorum/common';
+import type { Address, Layout, NodeId, ReplyBody, RequestBody, Version } from '@kvorum/common';
 import { commandBytes, getBytes, groupOfKey, isQuery, KvorumError } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
 import { definitionOf, splitsOf } from '@kvorum/common/internal';
@@ -206,13 +206,13 @@ export class ClientCore {
    * final reply or the failure. After a failure the next export uses another member, unless `member` names one.
    */
   export(
-    group: GroupId,
+    address: GroupAddress,
     credit: number,
     onPage: OnPushed,
     done: (answer: Answer) => void,
     member?: NodeId,
   ): ReplyStream {
-    return this.streams.export(group, credit, onPage, done, member);
+    return this.streams.export(address, credit, onPage, done, member);
   }
 
   /** Sends a request to one node, without retries. `done` receives the reply or the error. */
@@ -344,6 +344,8 @@ export class ClientCore {
     if (!isOutdated && operationOf(task).key.length > 0) task.group = groupOf(task, layout);
     const channel = this.#channels.of(task.group);
     if (!this.#tasks.isLetIn(task, channel)) return;
+    if (task.freshness?.level === 'session' && this.#tokenCheck.isAheadOfLayout && !this.#requireVerifiedToken(task))
+      return;
     if (isQuery(operationOf(task))) this.#reads.attempt(task, channel);
     else if (this.watches.gate.isOpen || !this.#waitsForWatch(task, layout)) this.#writes.attempt(task, channel);
   }
@@ -378,6 +380,7 @@ export class ClientCore {
   #onLayout(layout: Layout): void {
     this.#clusterMismatch = undefined;
     this.#tasks.clearTrouble();
+    this.#channels.onLayout();
     this.watches.onLayout(layout);
     const waiting = [...this.#waitingForLayout];
     this.#waitingForLayout.clear();

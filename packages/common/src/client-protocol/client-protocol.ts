@@ -6,7 +6,8 @@
  * an id that does not is a duplicate, and the node closes the connection.
  *
  * docs/reference/wire-protocol.md lists the requests. These rules complete the types below:
- * - `after-splits` and a number precede a request to a group if the sender's layout has had that many splits.
+ * - `after-splits` and a number precede a request to a group, an `export` or a `snapshot` if the sender's layout has had
+ *   that many splits.
  * - `execute` carries the session, its lowest pending sequence (`floor`), the latest revision that the client has seen,
  *   and commands with a sequence number each.
  * - A `read` of a batch of gets is answered by `values`, in order and at one revision. The reply ends with the value
@@ -167,13 +168,15 @@ export type RequestBody =
   /** With `forward`, a node that does not lead the group forwards the request instead of replying not-leader. */
   | { readonly type: 'group'; readonly forward: boolean; readonly request: GroupRequest }
   /** Streams one group's keys and values, as of one revision, in pages. The last reply has the type `revision`. */
-  | { readonly type: 'export'; readonly group: GroupId }
+  | (RoutedRequest & { readonly type: 'export'; readonly group: GroupId })
   /**
    * Opens a cluster snapshot. The node pushes its id, and the snapshot stays open on this connection until the stream
    * ends.
    */
   | {
       readonly type: 'snapshot';
+      /** The splits of the layout by which the client will read. The groups are pinned under no other. */
+      readonly splits?: number | undefined;
       /** Present if the snapshot is to outlive its connection. @internal */
       readonly resumable?: {
         /** Set by a backup for which the usual write pause was too short. */

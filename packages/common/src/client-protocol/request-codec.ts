@@ -36,6 +36,7 @@ const requestKinds = [
   'clients',
   'scrub',
   'resumable-snapshot',
+  'after-splits',
 ] as const;
 const groupRequestKinds = [
   'open-session',
@@ -79,6 +80,8 @@ export function decodeRequests(frame: Uint8Array): Request[] {
 }
 
 function writeRequestBody(writer: Writer, body: RequestBody): void {
+  if ((body.type === 'export' || body.type === 'snapshot') && body.splits !== undefined && body.splits > 0)
+    writer.u8(requestKinds.indexOf('after-splits')).uint(body.splits);
   if (body.type === 'snapshot' && body.resumable !== undefined) {
     const { mayPauseLong, resumes } = body.resumable;
     writer.u8(requestKinds.indexOf('resumable-snapshot')).bool(mayPauseLong);
@@ -127,7 +130,17 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
 
 function readRequestBody(reader: Reader): RequestBody {
   const type = readKind(reader, requestKinds);
+  if (type !== 'after-splits') return readRequestOfKind(reader, type);
+  const splits = reader.uint(SPLITS_MAX);
+  const body = readRequestOfKind(reader, readKind(reader, requestKinds));
+  if (body.type !== 'export' && body.type !== 'snapshot') throw new DecodeError(`a ${body.type} request names splits`);
+  return { ...body, splits };
+}
+
+function readRequestOfKind(reader: Reader, type: (typeof requestKinds)[number]): RequestBody {
   switch (type) {
+    case 'after-splits':
+      throw new DecodeError('a request names its splits twice');
     case 'layout':
     case 'status':
     case 'scrub':

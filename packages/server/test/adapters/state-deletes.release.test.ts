@@ -90,7 +90,10 @@ describe('with 8 MiB of deleted values around two keys', () => {
       defaultSettings,
     );
     const take = (body: ReplyBody): void => void replies.push(body);
-    exports.start(GROUP, { reply: take, push: take, credit: MIB, isAbandoned: () => false, onCredit: () => undefined });
+    exports.start(
+      { group: GROUP, splits: 0 },
+      { reply: take, push: take, credit: MIB, isAbandoned: () => false, onCredit: () => undefined },
+    );
     for (const turn of turns) {
       readScheduler.endTurn();
       turn();

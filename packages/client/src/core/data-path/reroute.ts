@@ -12,6 +12,7 @@ import { hasUnrefusedSend, isOpen, isUnderWay } from '../state/task.ts';
 import { routed } from './admission.ts';
 import { travelsAlone } from './blocks.ts';
 import type { Tasks } from './tasks.ts';
+import { mark } from '../marks.ts';
 
 /** Fails the calls that name an address, and divides the others among the groups of their keys. */
 export function reroute(tasks: Tasks, task: Task, layout: Layout): void {
@@ -20,6 +21,7 @@ export function reroute(tasks: Tasks, task: Task, layout: Layout): void {
   for (const call of addressed) tasks.end(call, new GroupSplitError(layout));
   if (!isUnderWay(task)) return;
 
+  mark('rerouted-after-split');
   const batches: Call[][] = [];
   const latest = new Map<GroupId, Call[]>();
   for (const call of task.calls.filter(isOpen)) {

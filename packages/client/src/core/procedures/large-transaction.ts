@@ -6,7 +6,7 @@
  */
 import type { CommandResult, FailedCheck, GroupId, Layout, TransactionOperation, Version } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
-import type { EndPartsCommand, PartCommand } from '@kvorum/common/internal';
+import type { EndPartsCommand, GroupAddress, PartCommand } from '@kvorum/common/internal';
 import { PARTS_HOME } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routing/client-ports.ts';
 import { throwAsNotApplied } from '../steps/errors.ts';
@@ -14,6 +14,7 @@ import type { RequestCore, Submitted } from './requests.ts';
 import { submitting, unexpectedReply } from './requests.ts';
 import type { Action, Steps } from '../steps/steps.ts';
 import { pause, perform } from '../steps/steps.ts';
+import { addressOf, GroupSplitError } from '../routing/addresses.ts';
 
 /** All that a transaction does with one key. */
 export interface KeyStep {
@@ -50,50 +51,80 @@ const PART_BYTES_MAX = 256 * 1024;
 const POLL_MS = 50;
 /** The longest wait for other large transactions, which is more than two of them can take. */
 const WAIT_MS_MAX = 300_000;
-/** The limit on attempts. An attempt is lost when a leader fails. */
+/** The limit on attempts. An attempt is lost when a leader fails, or at a split. */
 const ATTEMPTS_MAX = 8;
 
 export class LargeTransaction {
   readonly #ports: Ports;
   readonly #core: RequestCore;
   readonly #options: LargeOptions;
-  /** The parts, in the order of their latest steps. */
-  readonly #parts = new Set<Part>();
-  readonly #open = new Map<GroupId, { readonly steps: KeyStep[]; bytes: number }>();
+  readonly #steps: KeyStep[] = [];
+  #parts: Parts;
 
   /** Creates an empty transaction. The core must know the layout. */
   constructor(ports: Ports, core: RequestCore, options: LargeOptions) {
     this.#ports = ports;
     this.#core = core;
     this.#options = options;
+    this.#parts = this.#divide();
   }
 
-  /** Adds a key's step. Each key may be added once. Throws `too-large`. */
+  /** Adds a key's step. Each key may be added once. */
   add(step: KeyStep): void {
-    const { partKeysMax = PART_KEYS_MAX } = this.#options;
-    const group = groupOfKey(this.#core.layout as Layout, step.key);
-    const bytes = 2 * step.key.length + (step.operation?.type === 'put' ? step.operation.value.length : 0);
-    let part = this.#open.get(group);
-    if (part === undefined || part.steps.length === partKeysMax || part.bytes + bytes > PART_BYTES_MAX) {
-      part = { steps: [], bytes: 0 };
-      this.#open.set(group, part);
-    }
-    part.steps.push(step);
-    part.bytes += bytes;
-    this.#parts.delete(part.steps);
-    this.#parts.add(part.steps);
+    this.#steps.push(step);
+    this.#parts.add(step);
   }
 
   *commit(): Steps<LargeOutcome> {
-    if (this.#parts.size === 0) return { isCommitted: true, changed: new Map(), deleted: 0 };
+    if (this.#steps.length === 0) return { isCommitted: true, changed: new Map(), deleted: 0 };
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-      const outcome = yield* new LargeAttempt(this.#ports, this.#core, this.#options, [...this.#parts]).run();
-      if (outcome !== undefined) return outcome;
+      try {
+        const outcome = yield* new LargeAttempt(this.#ports, this.#core, this.#options, this.#parts).run();
+        if (outcome !== undefined) return outcome;
+      } catch (error) {
+        if (!(error instanceof GroupSplitError)) throw error;
+        this.#parts = this.#divide();
+      }
     }
     throw new KvorumError(
       'unavailable',
       `the transaction lost a leader ${ATTEMPTS_MAX} times; check "kvorum cluster status"`,
     );
+  }
+
+  /** Divides the steps by the current layout. */
+  #divide(): Parts {
+    const parts = new Parts(this.#core.layout as Layout, this.#options.partKeysMax ?? PART_KEYS_MAX);
+    for (const step of this.#steps) parts.add(step);
+    return parts;
+  }
+}
+
+/** The parts of a transaction under one layout. */
+class Parts {
+  readonly layout: Layout;
+  /** The parts, in the order of their latest steps. */
+  readonly all = new Set<Part>();
+  readonly #keysMax: number;
+  readonly #open = new Map<GroupId, { readonly steps: KeyStep[]; bytes: number }>();
+
+  constructor(layout: Layout, keysMax: number) {
+    this.layout = layout;
+    this.#keysMax = keysMax;
+  }
+
+  add(step: KeyStep): void {
+    const group = groupOfKey(this.layout, step.key);
+    const bytes = 2 * step.key.length + (step.operation?.type === 'put' ? step.operation.value.length : 0);
+    let part = this.#open.get(group);
+    if (part === undefined || part.steps.length === this.#keysMax || part.bytes + bytes > PART_BYTES_MAX) {
+      part = { steps: [], bytes: 0 };
+      this.#open.set(group, part);
+    }
+    part.steps.push(step);
+    part.bytes += bytes;
+    this.all.delete(part.steps);
+    this.all.add(part.steps);
   }
 }
 
@@ -102,19 +133,21 @@ class LargeAttempt {
   readonly #ports: Ports;
   readonly #core: RequestCore;
   readonly #options: LargeOptions;
+  readonly #home: GroupAddress;
   readonly #unsent: Part[];
   readonly #id: number;
   readonly #key: Uint8Array;
   readonly #outcome: LargeOutcome = { isCommitted: false, changed: new Map(), deleted: 0 };
   #prepared = 0;
 
-  constructor(ports: Ports, core: RequestCore, options: LargeOptions, parts: Part[]) {
+  constructor(ports: Ports, core: RequestCore, options: LargeOptions, { layout, all }: Parts) {
     this.#ports = ports;
     this.#core = core;
     this.#options = options;
-    this.#unsent = parts;
+    this.#home = addressOf(layout, PARTS_HOME);
+    this.#unsent = [...all];
     this.#id = (ports.random.nextUint32() >>> 16) * 2 ** 32 + ports.random.nextUint32();
-    this.#key = (parts[0]?.[0] as KeyStep).key;
+    this.#key = (this.#unsent[0]?.[0] as KeyStep).key;
   }
 
   /** Prepares and commits the parts. Returns undefined if the attempt was lost, and nothing was written. */
@@ -199,7 +232,7 @@ class LargeAttempt {
 
   #submitting(command: PartCommand | EndPartsCommand): Action<Submitted> {
     const named = { ...command, reservation: this.#id };
-    const submit = submitting(this.#core, named, { address: { group: PARTS_HOME, splits: 0 } });
+    const submit = submitting(this.#core, named, { address: this.#home });
     return (timeoutMs, done) => submit(Math.min(timeoutMs, this.#options.requestMs), done);
   }
 }

@@ -1,5 +1,5 @@
 /** The requests of snapshot reads and transactions, on a client core that has its layout. Stateless. */
-import type { Layout, PageEntry, Versioned } from '@kvorum/common';
+import type { GroupId, Layout, PageEntry, Version, Versioned } from '@kvorum/common';
 import { ANY_PAGE, groupOfKey, KvorumError } from '@kvorum/common';
 import { hasLog } from '../data-path/admission.ts';
 import type { ClientCore } from '../client-core.ts';
@@ -10,6 +10,7 @@ import type { ClusterSnapshot, SnapshotOptions } from './snapshot.ts';
 import { hasNoInstant, openSnapshot } from './snapshot.ts';
 import type { Steps } from '../steps/steps.ts';
 import { perform, performAll } from '../steps/steps.ts';
+import { addressOf, GroupSplitError } from '../routing/addresses.ts';
 
 export type PinnedRead = KeyRead & Pick<PageEntry, 'expiresInMs' | 'lease'>;
 
@@ -18,26 +19,39 @@ export type PinnedRead = KeyRead & Pick<PageEntry, 'expiresInMs' | 'lease'>;
  * TTLs and leases.
  */
 export function readHost(core: ClientCore, pinsLifetimes = false): ReadHost {
-  function* ask(type: 'get' | 'removals', keys: readonly Uint8Array[]) {
-    const answers = yield* performAll(keys.map((key) => submitting(core, { type, key }, {})));
-    return answers.map((answer, index) => ({ ...answer, key: keys[index] as Uint8Array }));
-  }
   return {
     *read(keys) {
-      return (yield* ask('get', keys)).map(({ key, reply, group }) => {
+      const answers = yield* performAll(keys.map((key) => submitting(core, { type: 'get', key }, {})));
+      return answers.map(({ reply, group }, index) => {
         if (reply.type !== 'value') throw unexpectedReply('get', reply);
-        return { key, found: reply.found, group, served: reply.served };
+        return { key: keys[index] as Uint8Array, found: reply.found, group, served: reply.served };
       });
     },
-    *removals(keys) {
-      if (!hasLog(core.layout as Layout)) return keys.map(() => Infinity);
-      return (yield* ask('removals', keys)).map(({ reply }) => {
-        if (reply.type !== 'removals') throw unexpectedReply('removals', reply);
-        return reply.versionMax;
-      });
-    },
+    removals: (keys) => readRemovals(core, keys),
     pin: () => pin(core, pinsLifetimes),
   };
+}
+
+/** Asks each group of the keys once. */
+function* readRemovals(core: ClientCore, keys: readonly Uint8Array[]): Steps<Version[]> {
+  const layout = core.layout as Layout;
+  if (!hasLog(layout)) return keys.map(() => Infinity);
+  const groups = keys.map((key) => groupOfKey(layout, key));
+  const asked = new Map(groups.map((group, index) => [group, keys[index] as Uint8Array]));
+  const bounds = new Map<GroupId, Version>();
+  try {
+    const requests = [...asked].map(([group, key]) =>
+      submitting(core, { type: 'removals', key }, { address: addressOf(layout, group) }),
+    );
+    for (const { reply, group } of yield* performAll(requests)) {
+      if (reply.type !== 'removals') throw unexpectedReply('removals', reply);
+      bounds.set(group, reply.versionMax);
+    }
+  } catch (error) {
+    if (!(error instanceof GroupSplitError)) throw error;
+    return yield* readRemovals(core, keys);
+  }
+  return groups.map((group) => bounds.get(group) as Version);
 }
 
 /**
@@ -56,7 +70,7 @@ export function* readAtOnce(core: ClientCore, keys: readonly Uint8Array[]): Step
 function* pin(core: ClientCore, withLifetimes: boolean, options?: SnapshotOptions): Steps<PinnedReader | undefined> {
   if (!hasLog(core.layout as Layout)) return undefined;
   try {
-    return pinnedReader(core.layout as Layout, yield* openSnapshot(core, options), withLifetimes);
+    return pinnedReader(yield* openSnapshot(core, options), withLifetimes);
   } catch (error) {
     if (hasNoInstant(error)) return undefined;
     throw error;
@@ -80,7 +94,8 @@ function* readInTransaction(core: ClientCore, keys: readonly Uint8Array[]): Step
   }
 }
 
-function pinnedReader(layout: Layout, snapshot: ClusterSnapshot, withLifetimes: boolean): PinnedReader {
+function pinnedReader(snapshot: ClusterSnapshot, withLifetimes: boolean): PinnedReader {
+  const { layout } = snapshot;
   const scan = (key: Uint8Array) =>
     snapshot.page(groupOfKey(layout, key), { ...ANY_PAGE, detail: 'values', key, end: Uint8Array.of(...key, 0) });
   return {

@@ -9,9 +9,9 @@
  * A wide transaction would lose its first groups before it reached the last. So whenever it has got the group that it
  * waited for, it asks all later ones at once. It does not renew those behind the next group that makes it wait.
  */
-import type { AtomicCommand, GroupId, Layout } from '@kvorum/common';
+import type { AtomicCommand, Layout } from '@kvorum/common';
 import { bytesToMapKey, groupOfKey, KvorumError } from '@kvorum/common';
-import type { ReserveCommand } from '@kvorum/common/internal';
+import type { GroupAddress, ReserveCommand } from '@kvorum/common/internal';
 import { extended, groupsOfSteps, NARROW, RESERVATION_MS, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routing/client-ports.ts';
 import type { Operation } from '../state/task.ts';
@@ -19,9 +19,11 @@ import type { RequestCore } from './requests.ts';
 import { submitting } from './requests.ts';
 import type { Action, Steps } from '../steps/steps.ts';
 import { performAll } from '../steps/steps.ts';
+import { addressOf } from '../routing/addresses.ts';
 
 interface Booking {
-  readonly group: GroupId;
+  /** A split ends the booking. */
+  readonly address: GroupAddress;
   readonly command: ReserveCommand & { readonly reads: Uint8Array[]; readonly writes: Uint8Array[] };
   /** When the booking was granted; -Infinity if it is not granted. */
   grantedMs: number;
@@ -122,25 +124,21 @@ export class Reservation {
   onCommit(command: AtomicCommand): void {
     if (this.#id === undefined) return;
     const groups = groupsOfSteps(this.#core.layout as Layout, command);
-    for (const booking of this.#bookings) booking.isOpen &&= !groups.has(booking.group);
+    for (const booking of this.#bookings) booking.isOpen &&= !groups.has(booking.address.group);
   }
 
   /** Extends the reservation, without waiting for the answers. The writes that wait for it pass first. */
   renew(): void {
-    for (const { command, grantedMs } of this.#bookings)
-      if (grantedMs > -Infinity) this.#core.submit(this.within(command), RESERVATION_MS, () => undefined);
+    for (const { address, command, grantedMs } of this.#bookings)
+      if (grantedMs > -Infinity) this.#tell(address, command, RESERVATION_MS);
   }
 
   /** Like `renew`, but no write passes. */
   prolong(): void {
     if (this.#acquiredMs === Infinity) return;
     this.#acquiredMs = this.#ports.clock.monotonicMs();
-    for (const { command } of this.#bookings)
-      this.#core.submit(
-        this.within({ ...command, reads: [], writes: [], prolongs: true }),
-        REQUEST_MS,
-        () => undefined,
-      );
+    for (const { address, command } of this.#bookings)
+      this.#tell(address, { ...command, reads: [], writes: [], prolongs: true }, REQUEST_MS);
   }
 
   /**
@@ -154,20 +152,17 @@ export class Reservation {
       layout,
       keys.map((key) => ({ key, isWritten: true })),
     );
-    this.#bookings.push(...added.filter(({ group }) => this.#bookings.every((booking) => booking.group !== group)));
+    const isBooked = ({ group, splits }: GroupAddress): boolean =>
+      this.#bookings.some(({ address }) => address.group === group && address.splits === splits);
+    this.#bookings.push(...added.filter(({ address }) => !isBooked(address)));
     for (const booking of added) Object.assign(booking.command, { prolongs: true });
     this.#acquiredMs = this.#ports.clock.monotonicMs();
     yield* performAll(added.map((booking) => this.#ask(booking)));
   }
 
   release(): void {
-    for (const { command, isOpen } of this.#bookings.splice(0))
-      if (isOpen)
-        this.#core.submit(
-          this.within({ type: 'reserve', key: command.key, reads: [], writes: [] }),
-          RESERVATION_MS,
-          () => undefined,
-        );
+    for (const { address, command, isOpen } of this.#bookings.splice(0))
+      if (isOpen) this.#tell(address, { type: 'reserve', key: command.key, reads: [], writes: [] }, RESERVATION_MS);
     if (this.#ports.clock.monotonicMs() - this.#acquiredMs > RESERVATION_MS - FRESH_MS) {
       this.#overruns += 1;
       this.#skips = 2 ** this.#overruns - 1;
@@ -175,15 +170,17 @@ export class Reservation {
     [this.#id, this.#acquiredMs] = [undefined, Infinity];
   }
 
+  /** Sends a command of the current reservation, and ignores its outcome. */
+  #tell(address: GroupAddress, command: ReserveCommand, timeoutMs: number): void {
+    this.#core.submit(this.within(command), timeoutMs, () => undefined, undefined, address);
+  }
+
   /** Asks a group to reserve the keys of its booking. The result is false if it cannot be reserved. */
   #ask(booking: Booking, onAnswer?: () => void): Action<boolean> {
     return (timeoutMs, done) => {
       booking.isOpen = true;
-      return submitting(
-        this.#core,
-        this.within(booking.command),
-        {},
-      )(Math.min(timeoutMs, REQUEST_MS), (outcome) => {
+      const submit = submitting(this.#core, this.within(booking.command), { address: booking.address });
+      return submit(Math.min(timeoutMs, REQUEST_MS), (outcome) => {
         const result =
           outcome instanceof KvorumError || outcome.reply.type !== 'result' ? undefined : outcome.reply.result;
         const state = result?.type === 'reserved' ? result.state : 'ended';
@@ -201,7 +198,12 @@ function divide(layout: Layout, keys: Iterable<{ readonly key: Uint8Array; reado
   for (const { key, isWritten } of keys) {
     const group = groupOfKey(layout, key);
     const command: Booking['command'] = { type: 'reserve', key, reads: [], writes: [] };
-    const booking = (bookings[group] ??= { group, command, grantedMs: -Infinity, isOpen: false });
+    const booking = (bookings[group] ??= {
+      address: addressOf(layout, group),
+      command,
+      grantedMs: -Infinity,
+      isOpen: false,
+    });
     booking.command[isWritten ? 'writes' : 'reads'].push(key);
   }
   return bookings.filter(Boolean);

@@ -104,12 +104,11 @@ export function* steadyBetween(
   const isDoubtful = (a: KeyRead, b: KeyRead): boolean =>
     a.found === undefined && b.found === undefined && a.served.revision !== b.served.revision;
   const unbounded = pairs.filter(([a, b]) => isDoubtful(a, b) && b.removedVersionMax === undefined);
-  const doubtful = new Map(unbounded.map(([{ group, key }]) => [group, key]));
-  const bounds = doubtful.size === 0 ? [] : yield* host.removals([...doubtful.values()]);
-  const boundOf = new Map([...doubtful.keys()].map((group, index) => [group, bounds[index]]));
+  const bounds = unbounded.length === 0 ? [] : yield* host.removals(unbounded.map(([{ key }]) => key));
+  const boundOf = new Map(unbounded.map(([a], index) => [a, bounds[index]]));
   return pairs.map(([a, b]) => {
     if (!isDoubtful(a, b)) return a.found?.version === b.found?.version;
-    return (b.removedVersionMax ?? boundOf.get(a.group) ?? Infinity) <= a.served.revision;
+    return (b.removedVersionMax ?? boundOf.get(a) ?? Infinity) <= a.served.revision;
   });
 }
 

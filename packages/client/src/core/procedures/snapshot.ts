@@ -7,7 +7,7 @@
  */
 import type { Answer as QueryAnswer, GroupId, Layout, Page, Query, ScanQuery, Served, Versioned } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
-import { dataGroups, hasPhrase } from '@kvorum/common/internal';
+import { dataGroups, hasPhrase, splitsOf } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
 import type { Answer } from '../links/node-link.ts';
 import type { SnapshotRequest, SnapshotStream, Streams } from '../routing/streams.ts';
@@ -72,15 +72,17 @@ export function hasNoInstant(error: unknown): boolean {
 
 /** The caller must release the snapshot. */
 export function* openSnapshot(
-  core: Pick<ClientCore, 'whenReady' | 'streams'>,
+  core: Pick<ClientCore, 'whenReady' | 'layout' | 'streams'>,
   options: SnapshotOptions = {},
 ): Steps<ClusterSnapshot> {
   const { streams } = core;
   const { backup, isResumable = false } = options;
-  const layout = yield* perform(waiting<Layout>((finish, timeoutMs) => [core.whenReady(timeoutMs, finish)]));
+  let layout = yield* perform(waiting<Layout>((finish, timeoutMs) => [core.whenReady(timeoutMs, finish)]));
   const attempt: Action<SnapshotAttachment> = (leftMs, done) => {
     const resumable = { mayPauseLong: backup?.mayPauseLong() === true, resumes: undefined };
-    return opening(streams, { type: 'snapshot', ...(isResumable && { resumable }) })(backup?.timeoutMs ?? leftMs, done);
+    layout = core.layout ?? layout;
+    const request = { type: 'snapshot', splits: splitsOf(layout), ...(isResumable && { resumable }) } as const;
+    return opening(streams, request)(backup?.timeoutMs ?? leftMs, done);
   };
   let conflicts = 0;
   const attachment = yield* persist(
@@ -236,7 +238,7 @@ class OpenSnapshot implements ClusterSnapshot {
   #asking<Type>(stream: SnapshotStream, group: GroupId, query: Query, type: Type): Action<Reply<Type>> {
     const attachment = this.#attachment;
     return waiting((finish, timeoutMs) => [
-      stream.read({ type: 'read', group, query, snapshot: attachment.id }, (answer) => {
+      stream.read({ type: 'read', group, splits: splitsOf(this.layout), query, snapshot: attachment.id }, (answer) => {
         if (answer.type === 'reply' && answer.body.type === type) finish(answer.body as Reply<Type>);
         else finish(attachment.ended ?? errorOf(answer));
       }),

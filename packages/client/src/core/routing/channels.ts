@@ -3,6 +3,9 @@
  *
  * State: one channel per group, created on first use; the highest revision observed in any group. Invariant: observed
  * revisions never decrease, and start at those of the session token.
+ *
+ * A child inherits no revision from its parent. A replica answers only under the splits that a request names, so it has
+ * applied all that the client can have seen before the split.
  */
 import type { GroupId, NodeId, Version } from '@kvorum/common';
 import { GroupChannel } from '../state/group-channel.ts';
@@ -62,8 +65,17 @@ export class Channels {
     this.#highestRevision = Math.max(this.#highestRevision, revision);
   }
 
+  /** Shares the window among the groups again, because a split may have added some. */
+  onLayout(): void {
+    for (const channel of this.#channels.values()) channel.shrinkWindows(this.#windowBytes);
+  }
+
+  get #windowBytes(): number {
+    return this.#ports.timings.windowBytes / (this.#routes.layout?.groups.length ?? 1);
+  }
+
   #create(group: GroupId): GroupChannel {
-    const windowBytes = this.#ports.timings.windowBytes / (this.#routes.layout?.groups.length ?? 1);
+    const windowBytes = this.#windowBytes;
     const channel = new GroupChannel(
       group,
       this.#routes.firstRotation(group),

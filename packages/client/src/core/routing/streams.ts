@@ -7,6 +7,7 @@
  */
 import type { CancelTimer, ErrorCode, GroupId, GroupRequest, NodeId, RequestBody, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import type { Channels } from './channels.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
 import type { Answer, NodeLink, OnPushed, ReplyStream } from '../links/node-link.ts';
@@ -54,7 +55,7 @@ export class Streams {
   }
 
   export(
-    group: GroupId,
+    { group, splits }: GroupAddress,
     credit: number,
     onPage: OnPushed,
     done: (answer: Answer) => void,
@@ -72,11 +73,12 @@ export class Streams {
       return ENDED_STREAM;
     }
     this.#unfinishedExports.set(group, target.link);
-    return target.link.openStream({ type: 'export', group }, credit, onPage, (answer) => {
+    return target.link.openStream({ type: 'export', group, splits }, credit, onPage, (answer) => {
       if (answer.type === 'reply' && answer.body.type === 'revision') {
         this.#unfinishedExports.delete(group);
         this.#noteRead(channel, answer.body.served.revision);
       }
+      this.#refreshIfMisrouted(answer);
       done(withoutDenial(answer));
     });
   }
@@ -109,6 +111,7 @@ export class Streams {
     const { link, node } = target;
     const onPushed: OnPushed = (body) => body.type === 'snapshot' && onOpen(body.id);
     const stream = link.openStream(request, SNAPSHOT_CREDIT_BYTES, onPushed, (answer) => {
+      this.#refreshIfMisrouted(answer);
       done(this.#closed ? refusal('closed', 'the client is closed') : withoutDenial(answer));
     });
     return {
@@ -152,6 +155,11 @@ export class Streams {
     const { clock, timings } = this.ports;
     const isDenied = denial !== undefined && clock.monotonicMs() - denial.sinceMs < timings.probeAfterMs;
     return isDenied ? refusal('unauthenticated', denial.message) : undefined;
+  }
+
+  #refreshIfMisrouted(answer: Answer): void {
+    if (answer.type === 'reply' && answer.body.type === 'refused' && answer.body.code === 'wrong-group')
+      this.#routes.refresh();
   }
 
   #noteRead(channel: GroupChannel, revision: Version): void {

@@ -5,10 +5,14 @@
  * that revision confirms it, but only the leader can refute it. For the other groups, each read checks its own
  * revision.
  *
+ * A token may name a group that a split has made after the client's layout. The client then asks the group that has
+ * those keys in its own layout. If that one still answers, it has not split, and the token is refused.
+ *
  * State: that group, until it is verified; and the error, if the token is refused.
  */
-import type { GroupId, GroupRequest, ScanQuery, Version } from '@kvorum/common';
+import type { GroupId, GroupRequest, Layout, ScanQuery, Version } from '@kvorum/common';
 import { ANY_PAGE, KvorumError } from '@kvorum/common';
+import { ancestorOf, countsOf, splitsOf } from '@kvorum/common/internal';
 import type { Seen } from '../levels.ts';
 import type { ClientPorts } from './client-ports.ts';
 import type { Aim, Routes } from './routes.ts';
@@ -21,12 +25,17 @@ export const OLDER_STATE =
 /** Reveals a member's revision and no key, so a token that is limited to prefixes may ask for it. */
 export const EMPTY_PAGE: ScanQuery = { ...ANY_PAGE, key: Uint8Array.of(0), end: Uint8Array.of(0) };
 
+interface Open {
+  readonly group: GroupId;
+  readonly seen: Version;
+}
+
 export class TokenCheck {
   readonly #ports: ClientPorts;
   readonly #routes: Routes;
   readonly #isAwaited: () => boolean;
   readonly #groups: readonly GroupId[];
-  #open: { readonly group: GroupId; readonly seen: Version } | undefined;
+  #open: Open | undefined;
   readonly #waiting = new Set<() => void>();
   #isAsking = false;
   #refused: KvorumError | undefined;
@@ -47,6 +56,15 @@ export class TokenCheck {
     return this.#open === undefined;
   }
 
+  /** True if the token names a group that the layout lacks, so that the layout may route a read to a former group. */
+  get isAheadOfLayout(): boolean {
+    return this.#unknownGroup !== undefined;
+  }
+
+  get #unknownGroup(): GroupId | undefined {
+    return this.#open && this.#groups.find((group) => this.#routes.layout?.groups[group] === undefined);
+  }
+
   /** The error for a refused session token; otherwise undefined. */
   get refused(): KvorumError | undefined {
     return this.#refused;
@@ -57,40 +75,50 @@ export class TokenCheck {
     this.#waiting.add(retry);
     if (!this.#isAsking && this.#open !== undefined) {
       this.#isAsking = true;
-      this.#ask({ group: this.#open.group, leader: 0, rotation: 0 }, this.#open.seen, 1);
+      this.#ask({ group: this.#open.group, leader: 0, rotation: 0 }, this.#open, 1);
     }
     return () => this.#waiting.delete(retry);
   }
 
-  #ask(aim: Aim, seen: Version, attempt: number): void {
+  #ask(former: Aim, open: Open, attempt: number): void {
     if (!this.#isAwaited()) {
       this.#isAsking = false;
       return;
     }
-    const { group } = aim;
-    const unknown = this.#groups.find((each) => this.#routes.layout?.groups[each] === undefined);
-    if (unknown !== undefined) {
-      this.#refuse(`the session token names group ${unknown}, which this cluster does not have`);
-      return;
-    }
+    const layout = this.#routes.layout as Layout;
+    const splits = splitsOf(layout);
+    const { seen } = open;
+    const unknown = this.#unknownGroup;
+    const group = unknown === undefined ? open.group : ancestorOf(countsOf(layout), unknown, splits);
+    const aim = former.group === group ? former : { group, leader: 0, rotation: 0 };
     const again = (): void => {
       aim.rotation += 1;
-      this.#ports.clock.setTimer(resendDelayMs(this.#ports, attempt), () => this.#ask(aim, seen, attempt + 1));
+      this.#ports.clock.setTimer(resendDelayMs(this.#ports, attempt), () => this.#ask(aim, open, attempt + 1));
     };
     const target = this.#routes.target(aim);
     if (target instanceof KvorumError) {
       again();
       return;
     }
-    const isOfLeader = attempt % 2 === 0;
+    const isOfLeader = attempt % 2 === 0 || unknown !== undefined;
     const request: GroupRequest = isOfLeader
-      ? { type: 'revision', group, atLeast: 0 }
-      : { type: 'local-read', group, floor: undefined, ageMsMax: undefined, after: undefined, query: EMPTY_PAGE };
+      ? { type: 'revision', group, splits, atLeast: 0 }
+      : {
+          type: 'local-read',
+          group,
+          splits,
+          floor: undefined,
+          ageMsMax: undefined,
+          after: undefined,
+          query: EMPTY_PAGE,
+        };
     target.link.request({ type: 'group', forward: isOfLeader, request }, (answer) => {
       const body = answer.type === 'reply' ? answer.body : undefined;
       if (body?.type === 'page') {
         if (body.served.revision >= seen) this.#pass();
-        else this.#ask(aim, seen, attempt + 1);
+        else this.#ask(aim, open, attempt + 1);
+      } else if (body?.type === 'revision' && unknown !== undefined) {
+        this.#refuse(`the session token names group ${unknown}, which this cluster does not have`);
       } else if (body?.type === 'revision' && body.served.revision < seen) {
         this.#refuse(
           `the session token has seen revision ${seen} of group ${group}, but the group is at revision ${body.served.revision}`,
@@ -103,6 +131,7 @@ export class TokenCheck {
         this.#forbid(body.message);
       } else {
         if (body?.type === 'refused') this.#routes.followHint(aim, target.node, body.leader);
+        if (body?.type === 'refused' && body.code === 'wrong-group') this.#routes.refresh();
         again();
       }
     });

@@ -38,7 +38,7 @@ export class GroupChannel {
   /** The reads and renewals in flight. They have their own window, because writes may wait long for a transaction. */
   readonly readWindow: Window<Task>;
   /** The most bytes of a window that a block of several calls may take. */
-  readonly blockBytesMax: number;
+  blockBytesMax: number;
   #lastSequence = 0;
   /** The lowest sequence whose command is not settled. */
   #floor = 1;
@@ -52,6 +52,13 @@ export class GroupChannel {
     this.window = newWindow();
     this.readWindow = newWindow();
     this.blockBytesMax = blockBytesMax;
+  }
+
+  /** Lowers the limits of both windows, and with them that of a block. */
+  shrinkWindows(bytesMax: number): void {
+    this.window.bytesMax = bytesMax;
+    this.readWindow.bytesMax = bytesMax;
+    this.blockBytesMax = Math.min(this.blockBytesMax, bytesMax / 2);
   }
 
   get floor(): number {

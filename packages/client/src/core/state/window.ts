@@ -62,7 +62,8 @@ interface Waiting<Item> {
 }
 
 export class Window<Item> {
-  readonly #bytesMax: number;
+  /** The limit, which falls when a split adds groups. */
+  bytesMax: number;
   readonly #backlog: Backlog;
   #bytes = 0;
   #waiting: Waiting<Item>[] = [];
@@ -71,7 +72,7 @@ export class Window<Item> {
   #isLettingIn = false;
 
   constructor(bytesMax: number, backlog: Backlog) {
-    this.#bytesMax = bytesMax;
+    this.bytesMax = bytesMax;
     this.#backlog = backlog;
   }
 
@@ -109,6 +110,6 @@ export class Window<Item> {
   }
 
   #hasRoomFor(bytes: number): boolean {
-    return this.#bytes === 0 || this.#bytes + bytes <= this.#bytesMax;
+    return this.#bytes === 0 || this.#bytes + bytes <= this.bytesMax;
   }
 }

@@ -3,8 +3,9 @@
  * docs/internals/transactions.md describes the protocol.
  */
 import type { ErrorCode, GroupId, Reader, Writer } from '@kvorum/common';
-import { errorCodes, FRAME_BYTES_MAX, PARTITIONS_MAX, readKind } from '@kvorum/common';
+import { DecodeError, errorCodes, FRAME_BYTES_MAX, PARTITIONS_MAX, readKind } from '@kvorum/common';
 import type { IntentId } from '@kvorum/common/internal';
+import { SPLITS_MAX } from '@kvorum/common/internal';
 
 /** A commit record in the pinned state of `home`. */
 export interface PinnedCommit extends IntentId {
@@ -18,10 +19,18 @@ export interface PinnedCommit extends IntentId {
 export type PinRequest =
   /** A pause is about to follow. */
   | { readonly step: 'announce' }
-  | { readonly step: 'pause' | 'long-pause'; readonly barrier: number; readonly groups: readonly GroupId[] }
+  | PauseRequest
   /** All groups are pinned. `commits` are those that name an intent of this pin. */
   | { readonly step: 'confirm'; readonly pin: number; readonly commits: readonly PinnedCommit[] }
   | { readonly step: 'renew' | 'drop'; readonly pin: number };
+
+export interface PauseRequest {
+  readonly step: 'pause' | 'long-pause';
+  readonly barrier: number;
+  readonly groups: readonly GroupId[];
+  /** The number of splits that each group must have had. Undefined stands for 0. */
+  readonly splits?: number | undefined;
+}
 
 export type PinReply = { readonly barrier: number } & (
   | { readonly step: 'pinned'; readonly pin: number; readonly commits: readonly PinnedCommit[] }
@@ -41,9 +50,12 @@ const steps = [
   'refused',
   'announce',
   'long-pause',
+  'after-splits',
 ] as const;
 
 export function writePinMessage(writer: Writer, message: PinMessage): void {
+  if ('groups' in message && message.splits !== undefined && message.splits > 0)
+    writer.u8(steps.indexOf('after-splits')).uint(message.splits);
   writer.u8(steps.indexOf(message.step));
   if ('barrier' in message) writer.uint(message.barrier);
   if ('pin' in message) writer.uint(message.pin);
@@ -58,9 +70,11 @@ export function readPinMessage(reader: Reader): PinMessage {
   switch (step) {
     case 'announce':
       return { step };
+    case 'after-splits':
+      return { splits: reader.uint(SPLITS_MAX), ...readPause(reader, readKind(reader, steps)) };
     case 'pause':
     case 'long-pause':
-      return { step, barrier: reader.uint(), groups: reader.list(PARTITIONS_MAX, readGroup) };
+      return readPause(reader, step);
     case 'confirm':
       return { step, pin: reader.uint(), commits: readCommits(reader) };
     case 'renew':
@@ -75,6 +89,11 @@ export function readPinMessage(reader: Reader): PinMessage {
       return { step, barrier, pin, code: readKind(reader, errorCodes), message: reader.text(1024) };
     }
   }
+}
+
+function readPause(reader: Reader, step: (typeof steps)[number]): PauseRequest {
+  if (step !== 'pause' && step !== 'long-pause') throw new DecodeError(`the step ${step} names splits`);
+  return { step, barrier: reader.uint(), groups: reader.list(PARTITIONS_MAX, readGroup) };
 }
 
 function readGroup(reader: Reader): GroupId {

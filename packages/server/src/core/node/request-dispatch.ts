@@ -88,8 +88,8 @@ export class RequestDispatcher {
         if (groups === undefined) responder.reply(NOT_A_MEMBER);
         else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
         else if (body.type === 'snapshot')
-          groups.parts.snapshots.open(responder, link, body.resumable, this.#prefixesOf(link).length > 0);
-        else groups.exports.start(body.group, responder, link.usage);
+          groups.parts.snapshots.open(responder, link, body, this.#prefixesOf(link).length > 0);
+        else groups.exports.start({ group: body.group, splits: body.splits ?? 0 }, responder, link.usage);
         return;
       case 'watch':
         if (groups === undefined) responder.reply(NOT_A_MEMBER);

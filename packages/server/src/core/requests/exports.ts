@@ -10,7 +10,7 @@
  */
 import type { Clock, GroupId, GroupReply, LocalRead, PageEntry, Served, Settings } from '@kvorum/common';
 import { ANY_PAGE, keysWith, PAGE_KEYS_MAX } from '@kvorum/common';
-import type { ClientAccount } from '@kvorum/common/internal';
+import type { ClientAccount, GroupAddress } from '@kvorum/common/internal';
 import { isSaved, Holdings, unlistedAccount, withoutRetainedPages } from '@kvorum/common/internal';
 import type { ReaderId } from '../messages/reader-id.ts';
 import { readerOfClient } from '../messages/reader-id.ts';
@@ -58,8 +58,7 @@ interface Export {
 }
 
 /** An export that waits for the intents up to `served.revision`. */
-interface Blocked {
-  readonly group: GroupId;
+interface Blocked extends GroupAddress {
   readonly served: Served;
   readonly responder: Responder;
   readonly reader: ReaderId;
@@ -107,7 +106,7 @@ export class Exports {
   }
 
   /** Pushes pages as the client grants credit; the last reply has the revision. */
-  start(group: GroupId, responder: Responder, account: ClientAccount = unlistedAccount([''])): void {
+  start({ group, splits }: GroupAddress, responder: Responder, account: ClientAccount = unlistedAccount([''])): void {
     if (responder.credit === 0) {
       responder.reply(refusal('bad-request', 'an export is a stream and needs initial credit'));
       return;
@@ -126,6 +125,7 @@ export class Exports {
       if (answer.type !== 'page') return this.#refuse(responder, answer);
       this.#blocked.add({
         group,
+        splits,
         served: answer.served,
         responder,
         reader,
@@ -138,6 +138,7 @@ export class Exports {
     const latest = {
       type: 'local-read',
       group,
+      splits,
       query: ANY_PAGE,
       floor: undefined,
       ageMsMax: 0,
@@ -163,14 +164,14 @@ export class Exports {
   }
 
   #flush(one: Blocked): void {
-    const { group, served, responder, reader } = one;
+    const { group, responder } = one;
     const lastPart = () => this.#host.logState(group)?.coordination?.intents.lastFinishedPart;
     const before = lastPart();
     if (this.#host.isDiskFull()) return this.#refuse(responder, refusal('unavailable', NO_SPACE));
     this.#flushing.add(responder);
     this.#host.flush(() => {
       if (!this.#flushing.delete(responder)) return;
-      if (lastPart() === before) return this.#begin(group, served, responder, reader);
+      if (lastPart() === before) return this.#begin(one);
       this.#blocked.add(one);
       this.onApplied(group);
     });
@@ -181,10 +182,14 @@ export class Exports {
     responder.reply(why);
   }
 
-  #begin(group: GroupId, { node, ballot }: Served, responder: Responder, reader: ReaderId): void {
+  #begin({ group, splits, served: { node, ballot }, responder, reader }: Blocked): void {
     const applied = this.#host.applied(group);
     if (applied === undefined || applied.isBeingReplaced) {
       this.#refuse(responder, refusal('unavailable', `group ${group} is installing a snapshot; retry later`));
+      return;
+    }
+    if ((this.#host.logState(group)?.splits ?? 0) !== splits) {
+      this.#refuse(responder, refusal('wrong-group', `group ${group} was split before its export began`));
       return;
     }
     const view = this.#storage.snapshot(group, keysWith(Uint8Array.of(MACHINE_RECORD)));

@@ -29,7 +29,7 @@ function coldExport() {
   const replies: string[] = [];
   const take = (body) => void replies.push(body.entries?.map(({ key }) => text(key)).join() ?? body.type);
   const responder = { reply: take, push: take, credit: 10, isAbandoned: () => false, onCredit: () => undefined };
-  exports.start(GROUP, responder);
+  exports.start({ group: GROUP, splits: 0 }, responder);
   return { storage, exports, replies, responder, host };
 }
 
@@ -55,7 +55,7 @@ it('admits the export of a token below its share when another token holds all ex
   const refused: string[] = [];
   for (const token of [...'a'.repeat(defaultSettings.limits.exportsMax), 'b', 'a']) {
     const account = unlistedAccount([token], () => refused.push(token));
-    exports.start(GROUP, { ...responder }, account);
+    exports.start({ group: GROUP, splits: 0 }, { ...responder }, account);
   }
   expect(refused).toEqual(['a', 'a']);
 });
@@ -72,7 +72,7 @@ it('waits 20 s for a large transaction, and takes no view between two of its par
     exports.onApplied(GROUP);
   };
   replies.length = 0;
-  exports.start(GROUP, responder);
+  exports.start({ group: GROUP, splits: 0 }, responder);
   const [first, second] = ['x', 'y'].map(plant);
   finish(first);
   flushes.pop()?.();

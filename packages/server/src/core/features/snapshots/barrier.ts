@@ -10,11 +10,12 @@
  * seconds, so the pause does not have to wait for a slow disk. The barrier cannot wait for intents to finish, because
  * it holds back the entries that would finish them.
  *
- * Invariant: the attempt ends once, with all pins confirmed or with all pins dropped.
+ * Invariants: the attempt ends once, with all pins confirmed or with all pins dropped; every pinned group has had the
+ * splits of the layout that listed it.
  */
 import type { GroupId, GroupReply, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
-import { dataGroups } from '@kvorum/common/internal';
+import { dataGroups, splitsOf } from '@kvorum/common/internal';
 import type { Refused } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
 import type { PinnedCommit, PinReply } from '../../messages/pin-protocol.ts';
@@ -23,6 +24,7 @@ import { pauseMsMax } from './snapshot-host.ts';
 
 export class Barrier {
   readonly id: number;
+  readonly splits: number;
   readonly leaders = new Map<GroupId, NodeId>();
   readonly pins = new Map<NodeId, number>();
   readonly #host: SnapshotHost;
@@ -38,6 +40,7 @@ export class Barrier {
 
   constructor(host: SnapshotHost, isLong: boolean, done: (refused?: Refused) => void) {
     this.id = host.nextId();
+    this.splits = splitsOf(host.layout());
     this.#host = host;
     this.#isLong = isLong;
     this.#done = done;
@@ -59,7 +62,7 @@ export class Barrier {
         this.leaders.set(group, answer.served.node);
         if (this.leaders.size === groups.length) this.#pause();
       };
-      this.#host.sendToLeader({ type: 'revision', group, atLeast: 0 }, { reply });
+      this.#host.sendToLeader({ type: 'revision', group, splits: this.splits, atLeast: 0 }, { reply });
     }
   }
 
@@ -114,7 +117,8 @@ export class Barrier {
     this.#pausedAtMs = this.#host.clock.monotonicMs();
     for (const node of this.#awaited) {
       const groups = [...this.leaders].flatMap(([group, leader]) => (leader === node ? [group] : []));
-      this.#host.send(node, { step: this.#isLong ? 'long-pause' : 'pause', barrier: this.id, groups });
+      const step = this.#isLong ? 'long-pause' : 'pause';
+      this.#host.send(node, { step, barrier: this.id, groups, splits: this.splits });
     }
   }
 

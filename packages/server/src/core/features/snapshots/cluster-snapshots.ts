@@ -12,10 +12,10 @@
  */
 import type { CancelTimer, Metrics, NodeId, RequestBody } from '@kvorum/common';
 import { METADATA_PROTOCOL, nodeName } from '@kvorum/common';
-import { hasPhrase, Holdings } from '@kvorum/common/internal';
+import { hasPhrase, Holdings, splitsOf } from '@kvorum/common/internal';
 import type { Waiter } from '../../replication/group-replica.ts';
 import type { Refused } from '../../messages/replies.ts';
-import { refusal } from '../../messages/replies.ts';
+import { refusal, wrongGroup } from '../../messages/replies.ts';
 import type { ClientLink, Responder } from '../../requests/client-endpoint.ts';
 import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
 import { Barrier } from './barrier.ts';
@@ -24,13 +24,14 @@ import { Pins } from './pins.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
 import { expired, RENEWAL_ROUNDS, REST_FACTOR } from './snapshot-host.ts';
 
-type Resumable = Extract<RequestBody, { type: 'snapshot' }>['resumable'];
+type SnapshotRequest = Extract<RequestBody, { type: 'snapshot' }>;
 
 interface Client {
   link: ClientLink;
   responder: Responder;
   readonly isResumable: boolean;
   readonly mayPauseLong: boolean;
+  readonly splits: number;
 }
 
 interface Snapshot extends Client {
@@ -66,7 +67,7 @@ export class ClusterSnapshots {
   }
 
   /** Pushes the snapshot's id, or replies with the reason why there is none. */
-  open(responder: Responder, link: ClientLink, resumable?: Resumable, hasPrefixes = false): void {
+  open(responder: Responder, link: ClientLink, { resumable, splits = 0 }: SnapshotRequest, hasPrefixes: boolean): void {
     const layout = this.#host.layout();
     const other = layout.groups.find(({ protocol }) => protocol !== METADATA_PROTOCOL);
     if (responder.credit === 0)
@@ -88,7 +89,7 @@ export class ClusterSnapshots {
       return responder.reply(refusal('busy', `this node has ${streams} open snapshots; close some, or retry later`));
     // A token with prefixes cannot take a backup, and must not hold up other tenants for longer.
     const mayPauseLong = resumable?.mayPauseLong === true && !hasPrefixes;
-    this.#waiting.push({ responder, link, isResumable: resumable !== undefined, mayPauseLong });
+    this.#waiting.push({ responder, link, isResumable: resumable !== undefined, mayPauseLong, splits });
     this.#startBarrier();
   }
 
@@ -96,6 +97,8 @@ export class ClusterSnapshots {
   read(request: SnapshotRead, waiter: Waiter, link: ClientLink): void {
     const snapshot = this.#open.get(request.snapshot ?? 0);
     if (snapshot?.link !== link) return waiter.reply(expired('it is not open on this connection'));
+    if ((request.splits ?? 0) !== snapshot.splits)
+      return waiter.reply(refusal('bad-request', `the snapshot was taken after ${snapshot.splits} splits`));
     const node = snapshot.barrier.leaders.get(request.group) ?? 0;
     if (!this.#host.layout().nodes.some(({ id }) => id === node))
       return waiter.reply(expired(`${nodeName(node)} has left the cluster`));
@@ -144,8 +147,15 @@ export class ClusterSnapshots {
 
   #startBarrier(): void {
     if (this.#running !== undefined || this.#cancelRest !== undefined) return;
-    const clients = this.#waiting.filter(({ responder }) => !responder.isAbandoned());
-    this.#waiting = [];
+    const layout = this.#host.layout();
+    const clients: Client[] = [];
+    for (const client of this.#waiting.splice(0).filter(({ responder }) => !responder.isAbandoned())) {
+      if (client.splits === splitsOf(layout)) clients.push(client);
+      else if (client.splits < splitsOf(layout))
+        client.responder.reply(wrongGroup(layout, 'the partitions were split'));
+      else
+        client.responder.reply(refusal('unavailable', `${nodeName(this.#host.self)} has not heard of the split yet`));
+    }
     if (clients.length === 0) return;
     const isLong = clients.some(({ mayPauseLong }) => mayPauseLong);
     const barrier: Barrier = new Barrier(this.#host, isLong, (refused) =>

@@ -19,7 +19,7 @@ import { mark } from '../../support/marks.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { Prefetcher } from '../../storage/prefetcher.ts';
 import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
-import type { PinnedCommit, PinRequest } from '../../messages/pin-protocol.ts';
+import type { PauseRequest, PinnedCommit, PinRequest } from '../../messages/pin-protocol.ts';
 import { PinReads } from './pin-reads.ts';
 import { PinnedGroup } from './pinned-group.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
@@ -39,6 +39,7 @@ interface Pin {
   readonly id: number;
   readonly coordinator: NodeId;
   readonly barrier: number;
+  readonly splits: number;
   readonly parts: ReadonlyMap<GroupId, Part>;
   phase: 'draining' | 'pinned' | 'confirming' | 'confirmed';
   ageRounds: number;
@@ -75,7 +76,7 @@ export class Pins {
 
   onRequest(from: NodeId, request: PinRequest): void {
     if (request.step === 'announce') return this.#pause.expect();
-    if ('groups' in request) return this.#begin(from, request.barrier, request.groups, request.step === 'long-pause');
+    if ('groups' in request) return this.#begin(from, request);
     const pin = this.#pins.get(request.pin);
     if (pin?.coordinator !== from) return;
     pin.idleRounds = 0;
@@ -118,12 +119,13 @@ export class Pins {
   }
 
   /** Rule 1. */
-  #begin(coordinator: NodeId, barrier: number, groups: readonly GroupId[], isLong: boolean): void {
+  #begin(coordinator: NodeId, { step, barrier, groups, splits = 0 }: PauseRequest): void {
     const parts = new Map<GroupId, Part>();
     const pin: Pin = {
       id: this.#host.nextId(),
       coordinator,
       barrier,
+      splits,
       parts,
       phase: 'draining',
       ageRounds: 0,
@@ -149,7 +151,7 @@ export class Pins {
       });
     }
     const replicas = [...parts.values()].map(({ replica }) => replica);
-    if (!this.#pause.enter(pin.id, replicas, isLong))
+    if (!this.#pause.enter(pin.id, replicas, step === 'long-pause'))
       return this.#refuse(pin, 'busy', 'has just paused its writers for another snapshot; retry later');
     this.#pins.set(pin.id, pin);
     this.#draining.add(pin);
@@ -163,6 +165,8 @@ export class Pins {
     }
     const parts = [...pin.parts.values()];
     if (parts.some(({ view }) => view === undefined)) return;
+    if (parts.some(({ replica }) => replica.splits !== pin.splits))
+      return this.#refuse(pin, 'unavailable', 'is splitting one of its groups');
     const othersBytes = bytesOf([...this.#pins.values()].filter((each) => each !== pin));
     const addedBytes = bytesOf(this.#pins.values()) - othersBytes;
     if (addedBytes > SMALL_PIN_BYTES && othersBytes > this.#host.settings.limits.unwrittenBytesPerNodeMax)
@@ -216,7 +220,7 @@ export class Pins {
           return this.#refuse(pin, 'unavailable', `could not confirm that it leads group ${replica.group}`);
         resolve();
       };
-      replica.submit({ type: 'revision', group: replica.group, atLeast: 0 }, { reply });
+      replica.submit({ type: 'revision', group: replica.group, splits: pin.splits, atLeast: 0 }, { reply });
     }
   }
 

@@ -91,7 +91,7 @@ export class SweepRig extends SnapshotRig {
   countStored(): number {
     let isFlushed = false;
     this.core.export(
-      1,
+      { group: 1, splits: 0 },
       2 ** 20,
       () => undefined,
       () => (isFlushed = true),
