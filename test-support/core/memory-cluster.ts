@@ -279,6 +279,12 @@ export class MemoryCluster {
     this.settle();
   }
 
+  /** Splits the partitions until there are `count`, and waits until they all serve. */
+  split(count: number): void {
+    const [port] = [...this.#servers].find(([, { running }]) => running?.state === 'member') ?? [0];
+    this.change(port, { type: 'partitions', count });
+  }
+
   /** Waits until no change is in progress, and the running members know that. */
   settle(): void {
     this.until(() => {

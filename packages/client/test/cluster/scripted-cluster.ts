@@ -32,6 +32,7 @@ export class ScriptedCluster {
   reportOf: (node: NodeId, group: number) => Partial<GroupStatus> = () => ({});
   /** Replaces fields of a node's status. */
   fieldsOf: (node: NodeId) => object = () => ({});
+  clientsOf: (node: NodeId) => object = () => ({ groups: [], connections: 0 });
   #cached: Layout;
 
   readonly api = clusterChanges(({ signal }) => {
@@ -42,7 +43,13 @@ export class ScriptedCluster {
       },
       ask: (address: Address, body: RequestBody, _timeoutMs: number, done: (reply: ReplyBody | KvorumError) => void) =>
         done(this.#answer(address.port, body)),
-      submit: (operation: Operation, _timeoutMs: number, done: Done, _freshness?: unknown, group = 0) => {
+      submit: (
+        operation: Operation,
+        _timeoutMs: number,
+        done: Done,
+        _freshness?: unknown,
+        { group } = { group: 0 },
+      ) => {
         this.submitted.push([group, operation]);
         const served = { node: 1, ballot: 1, revision: 1 };
         done(this.failureOf(group) ?? { type: 'result', result: { type: 'fenced', version: 1 }, served }, group);
@@ -64,6 +71,7 @@ export class ScriptedCluster {
   #answer(node: NodeId, body: RequestBody): ReplyBody | KvorumError {
     if (this.down.has(node)) return new KvorumError('unavailable', 'connection refused');
     if (body.type === 'layout') return { type: 'layout', layout: this.current };
+    if (body.type === 'clients') return { type: 'clients', json: JSON.stringify(this.clientsOf(node)) };
     if (body.type === 'change') {
       if (!body.dryRun) this.changes.push(body.change);
       return this.onChange(node);

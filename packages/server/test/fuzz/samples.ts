@@ -501,7 +501,7 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
         { step: 'drop', pin: 1 },
       ] as const),
     }),
-    'split-report': () => ({ epoch: 1, ready: [group], led: [group] }),
+    'split-report': () => ({ epoch: 1, isShortOfDisk: false, ready: [group], led: [group] }),
     'silence-request': () => ({ nodes: [from] }),
     'silence-reply': () => ({ silences: [{ node: from, ms: 0 }] }),
   });

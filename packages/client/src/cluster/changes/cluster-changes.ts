@@ -86,7 +86,10 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
         throw badRequest('the lost nodes or groups differ from the confirmed plan; plan again');
       const change = recoveryChange(survivors, plan);
       const accepted = await submitChange(context, survivors, change, false);
-      await fencingIntactGroups(context, change, () => awaitChange(context, change, accepted, options.onProgress));
+      const layouts = { planned: survivors.layout, accepted };
+      await fencingIntactGroups(context, change, layouts, () =>
+        awaitChange(context, change, accepted, options.onProgress),
+      );
     },
   };
 }

@@ -185,7 +185,7 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
       writer.list(message.silences, (w, { node, ms }) => w.uint(node).uint(ms));
       return;
     case 'split-report':
-      writer.uint(message.epoch);
+      writer.uint(message.epoch).bool(message.isShortOfDisk);
       for (const groups of [message.ready, message.led]) writer.list(groups, (w, group) => w.uint(group));
       return;
     case 'layout':
@@ -324,7 +324,7 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { type, silences: reader.list(NODES_MAX, (r) => ({ node: r.uint(), ms: r.uint() })) };
     case 'split-report': {
       const readGroups = (): GroupId[] => reader.list(PARTITIONS_MAX, (r) => r.uint(PARTITIONS_MAX));
-      return { type, epoch: reader.uint(), ready: readGroups(), led: readGroups() };
+      return { type, epoch: reader.uint(), isShortOfDisk: reader.bool(), ready: readGroups(), led: readGroups() };
     }
     case 'layout':
       return { type, layout: readLayout(reader) };

@@ -51,6 +51,8 @@ export type ControlMessage =
   | {
       readonly type: 'split-report';
       readonly epoch: number;
+      /** Whether the sender has given up the preparation for lack of disk space. */
+      readonly isShortOfDisk: boolean;
       readonly ready: readonly GroupId[];
       readonly led: readonly GroupId[];
     }

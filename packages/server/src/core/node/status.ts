@@ -88,6 +88,7 @@ export function nodeStatus(
       hiddenKeysRevision: replica.logState?.coordination?.keysRevision(replica.logState.revision, 'hidden'),
       acceptedBallot: ballotFields(replica.log?.acceptedBallot),
       copiedBytes: groups?.copiedBytesOf(replica.group),
+      splits: replica.logState?.splits || undefined,
       ...(replica.describe() as ReplicaFigures),
       restore: restoreMarkerOf(replica.applied),
       backup:

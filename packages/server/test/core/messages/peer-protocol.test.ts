@@ -103,7 +103,13 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
     epoch: uint,
     groups: fc.array(fc.record({ group, bytes: uint })),
   }),
-  fc.record({ type: type('split-report'), epoch: uint, ready: fc.array(group), led: fc.array(group) }),
+  fc.record({
+    type: type('split-report'),
+    epoch: uint,
+    isShortOfDisk: fc.boolean(),
+    ready: fc.array(group),
+    led: fc.array(group),
+  }),
   fc.record({ type: type('silence-request'), nodes: fc.array(uint) }),
   fc.record({ type: type('silence-reply'), silences: fc.array(fc.record({ node: uint, ms: uint })) }),
   fc.record({

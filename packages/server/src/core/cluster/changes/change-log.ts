@@ -24,6 +24,7 @@ export class ChangeLog {
   readonly #partitions: Gauge;
   readonly #preparing: Gauge;
   readonly #cutting: Gauge;
+  readonly #shadowBytes: Gauge;
   readonly #completed: Counter;
   readonly #healed: Counter;
   #majorityHosts: readonly string[] = [];
@@ -36,17 +37,19 @@ export class ChangeLog {
     this.#partitions = metrics.gauge('partitions');
     this.#preparing = metrics.gauge('splitting', { stage: 'preparing' });
     this.#cutting = metrics.gauge('splitting', { stage: 'cutting' });
+    this.#shadowBytes = metrics.gauge('split_copied_bytes');
     this.#completed = metrics.counter('moves_completed_total');
     this.#healed = metrics.counter('nodes_declared_dead_total');
   }
 
-  collect(layout: Layout, spares: number): void {
+  collect(layout: Layout, spares: number, shadowBytes: number): void {
     const { groups } = layout;
     for (const [state, gauge] of this.#moves) gauge.set(groups.filter(({ move }) => move?.state === state).length);
     this.#spares.set(spares);
     this.#partitions.set(groups.length - 1);
     this.#preparing.set(Number(plannedCountsOf(layout) !== undefined));
     this.#cutting.set(Number(hasCommittedSplit(layout)));
+    this.#shadowBytes.set(shadowBytes);
   }
 
   /** Warns when another host holds the majority of a group, or will after the change in progress. */

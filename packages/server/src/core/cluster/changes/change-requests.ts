@@ -10,6 +10,7 @@ import type { Address, CancelTimer, Clock, ClusterChange, Layout, NodeId, ReplyB
 import { METADATA_GROUP } from '@kvorum/common';
 import type { ResolvedChange } from '../../layout/apply-change.ts';
 import { applyChange } from '../../layout/apply-change.ts';
+import { refuseUnsupported } from '../../layout/refusal.ts';
 import type { Spare } from '../../layout/roster.ts';
 import { sampleDown } from '../../layout/roster.ts';
 import { layoutRecord } from '../membership/identity.ts';
@@ -40,6 +41,10 @@ export interface ChangeHost {
 const DETECTION_ROUNDS_MAX = 10;
 
 const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster; send the change to a member');
+const CANNOT_SPLIT = refusal(
+  'unsupported',
+  'this cluster has a custom state machine or storage, which cannot split; form a new cluster with more partitions',
+);
 const UNDECIDED = refusal(
   'outcome-unknown',
   'the metadata group did not decide the change in time; check "kvorum cluster status" and repeat the command. If a majority of its ' +
@@ -181,6 +186,12 @@ export class ChangeRequests {
     const { local, arrivals } = this.#host;
     const { groups } = local;
     if (groups?.isNamed !== true) return answer(NOT_A_MEMBER);
+    if (
+      change.type === 'partitions' &&
+      !groups.shadows.needs.isSupported &&
+      refuseUnsupported(groups.layout) === undefined
+    )
+      return answer(CANNOT_SPLIT);
     const base = groups.layout;
     const view = {
       isDown: sampleDown(base, (node) => groups.suspects(node) && !arrivals.has(node)),

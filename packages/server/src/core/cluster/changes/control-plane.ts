@@ -104,9 +104,12 @@ export class ControlPlane {
   }
 
   /** The control plane's fields of the status report. Only a member has them. */
-  get status(): Pick<NodeStatus, 'spares' | 'removed' | 'changeIdleMs'> {
-    const layout = this.#member()?.layout;
-    if (layout === undefined) return {};
+  get status(): Pick<NodeStatus, 'spares' | 'removed' | 'changeIdleMs' | 'splitNeeds' | 'shadows'> {
+    const member = this.#member();
+    if (member === undefined) return {};
+    const { layout, shadows } = member;
+    const { bytes, spareBytes, durationMs } = shadows.needs;
+    const { report } = shadows;
     const describe = (node: Spare): OutsiderStatus => ({
       ...node,
       address: formatAddress(node.address),
@@ -116,6 +119,8 @@ export class ControlPlane {
       spares: this.#spares.waiting(layout).map(describe),
       removed: this.#spares.retired(layout).map(describe),
       changeIdleMs: this.#idle.stalledForMs(layout.epoch),
+      splitNeeds: { bytes, spareBytes: spareBytes === Infinity ? undefined : Math.floor(spareBytes), durationMs },
+      shadows: report && { isReady: report.isReady, copiedBytes: report.copiedBytes, totalBytes: report.totalBytes },
     };
   }
 
@@ -142,8 +147,10 @@ export class ControlPlane {
   }
 
   collectMetrics(): void {
-    const layout = this.#host.local.groups?.layout;
-    if (layout !== undefined) this.#log.collect(layout, this.#spares.waiting(layout).length);
+    const { groups } = this.#host.local;
+    if (groups === undefined) return;
+    const { layout, shadows } = groups;
+    this.#log.collect(layout, this.#spares.waiting(layout).length, shadows.report?.copiedBytes ?? 0);
   }
 
   onChangeRequest(change: ClusterChange, dryRun: boolean, reply: (body: ReplyBody) => void): void {

@@ -10,7 +10,7 @@ import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { newcomersOf, plannedCountsOf } from '@kvorum/common/internal';
 import type { CoordinatorView } from '../../layout/coordinate.ts';
 import { coordinate } from '../../layout/coordinate.ts';
-import { rollBack } from '../../layout/roll-back.ts';
+import { cancelChange, rollBack } from '../../layout/roll-back.ts';
 import { dueSplitStep, hasCommittedSplit, hostsPartition, lacksSpace } from '../../layout/split.ts';
 import type { Member } from '../membership/member.ts';
 import type { Arrivals } from './arrivals.ts';
@@ -82,7 +82,7 @@ export class Coordinator {
     // A new layout would also outdate the plan that an operator's change is waiting for.
     if (this.#isProposing || this.#planning.isBusy) return;
     const { layout } = this.#groups;
-    const rolledBack = this.#rollBackIfFull(layout);
+    const rolledBack = this.#cancelSplitIfShort(layout) ?? this.#rollBackIfFull(layout);
     if (rolledBack === undefined) this.#coordinate(layout, this.#msSince(this.#leadingSinceMs));
     else this.#propose(rolledBack);
   }
@@ -152,12 +152,18 @@ export class Coordinator {
     return dueSplitStep(layout, this.#observations.splitReports.viewUnder(layout, isLive));
   }
 
+  #cancelSplitIfShort(layout: Layout): Layout | undefined {
+    if (plannedCountsOf(layout) === undefined) return undefined;
+    const full = [...this.#fullMs.keys()].filter((node) => this.isFull(node) && hostsPartition(layout, node));
+    const [node] = [...this.#observations.splitReports.shortOfDiskUnder(layout), ...full];
+    return node === undefined
+      ? undefined
+      : cancelChange(layout, `the split was cancelled without loss: ${lacksSpace(node)}`);
+  }
+
   #rollBackIfFull(layout: Layout): Layout | undefined {
     for (const node of this.#fullMs.keys()) {
-      if (!this.isFull(node)) continue;
-      if (plannedCountsOf(layout) !== undefined && hostsPartition(layout, node))
-        return rollBack(layout, `the split was cancelled without loss: ${lacksSpace(node)}`);
-      if (!awaitsReplica(layout, node)) continue;
+      if (!this.isFull(node) || !awaitsReplica(layout, node)) continue;
       const reason = `the disk of ${nodeName(node)} is full; free some space there and repeat the change, or drain that node`;
       return rollBack(layout, reason);
     }

@@ -7,20 +7,37 @@
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
+import { plannedCountsOf, splitsOf } from '@kvorum/common/internal';
 import type { SplitView } from '../../layout/split.ts';
 import type { PeerMessageOf } from '../../messages/peer-protocol.ts';
+import type { GroupReplica } from '../../replication/group-replica.ts';
+import { restoreMarkerOf } from '../../state/key-value/restore-table.ts';
 import type { Member } from '../membership/member.ts';
 
 type SplitReport = PeerMessageOf<'split-report'>;
 
-export function splitReportOf(member: Member): SplitReport {
-  const groups = [...member.replicas.keys()].filter((group) => group !== METADATA_GROUP);
+export function splitReportOf({ layout, replicas, shadows }: Member): SplitReport {
+  const planned = plannedCountsOf(layout);
+  const ready: GroupId[] = [];
+  const led: GroupId[] = [];
+  for (const [group, replica] of replicas) {
+    if (group === METADATA_GROUP) continue;
+    if (planned !== undefined && shadows.isReady(group, planned) && !hasLongOperation(replica)) ready.push(group);
+    if (replica.serves && replica.logState?.splits === splitsOf(layout)) led.push(group);
+  }
   return {
     type: 'split-report',
-    epoch: member.layout.epoch,
-    ready: groups.filter((group) => member.isReadyToSplit(group)),
-    led: groups.filter((group) => member.replicas.get(group)?.serves === true),
+    epoch: layout.epoch,
+    isShortOfDisk: shadows.report?.isShortOfDisk === true,
+    ready,
+    led,
   };
+}
+
+/** Whether a large transaction or a restore is open. A commit would make it start again. */
+function hasLongOperation({ applied, logState }: Pick<GroupReplica, 'applied' | 'logState'>): boolean {
+  const intents = [...(logState?.coordination?.intents.all ?? [])];
+  return intents.some(({ isPart }) => isPart) || restoreMarkerOf(applied) !== undefined;
 }
 
 export class SplitReports {
@@ -30,10 +47,19 @@ export class SplitReports {
     this.#latest.set(from, report);
   }
 
-  viewUnder({ epoch }: Layout, isLive: (node: NodeId) => boolean): SplitView {
-    const current = [...this.#latest].filter(([, report]) => report.epoch === epoch);
+  /** The nodes that have dropped their shadows for lack of disk space. */
+  shortOfDiskUnder(layout: Layout): NodeId[] {
+    return this.#under(layout).flatMap(([node, { isShortOfDisk }]) => (isShortOfDisk ? node : []));
+  }
+
+  viewUnder(layout: Layout, isLive: (node: NodeId) => boolean): SplitView {
+    const current = this.#under(layout);
     const ready = new Map(current.map(([node, report]) => [node, new Set(report.ready)]));
     const led = new Set<GroupId>(current.flatMap(([, report]) => report.led));
     return { isLive, isReady: (node, group) => ready.get(node)?.has(group) === true, isLed: (group) => led.has(group) };
+  }
+
+  #under({ epoch }: Layout): [NodeId, SplitReport][] {
+    return [...this.#latest].filter(([, report]) => report.epoch === epoch);
   }
 }

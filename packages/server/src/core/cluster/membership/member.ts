@@ -5,6 +5,7 @@
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { Heartbeats } from '../peers/heartbeats.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
+import type { Shadows } from '../../replication/split/shadows.ts';
 import type { Router } from '../../requests/router.ts';
 import type { NodeRecord } from '../../storage/storage-ports.ts';
 import type { Identity } from './identity.ts';
@@ -25,7 +26,8 @@ export interface Member {
   /** False once the node has been removed from the layout. */
   readonly isNamed: boolean;
   readonly router: Pick<Router, 'submitInternal'>;
-  readonly replicas: ReadonlyMap<GroupId, Pick<GroupReplica, 'serves' | 'applied'>>;
+  readonly replicas: ReadonlyMap<GroupId, Pick<GroupReplica, 'serves' | 'applied' | 'logState'>>;
+  readonly shadows: Pick<Shadows, 'isReady' | 'needs' | 'report'>;
   readonly heartbeats: Pick<Heartbeats, 'need' | 'silentForMs' | 'answerOf'>;
   readonly heartbeatDelayMs: number;
   adoptLayout(layout: Layout): void;
@@ -33,6 +35,4 @@ export interface Member {
   answers(node: NodeId): boolean;
   missedForMs(node: NodeId): number;
   copiedBytesOf(group: GroupId): number | undefined;
-  /** Whether the replica has its shadows, and holds neither a large transaction nor an unfinished restore. */
-  isReadyToSplit(group: GroupId): boolean;
 }

@@ -68,6 +68,10 @@ export class HostedGroups implements Member {
     return this.#parts.heartbeats;
   }
 
+  get shadows(): Member['shadows'] {
+    return this.#parts.shadows;
+  }
+
   get heartbeatDelayMs(): number {
     return this.#parts.heartbeats.delayMs;
   }
@@ -103,11 +107,6 @@ export class HostedGroups implements Member {
   /** The size so far of the snapshot that this node is receiving for the group, if any. */
   copiedBytesOf(group: GroupId): number | undefined {
     return this.#parts.receiver.receivedBytesOf(group);
-  }
-
-  /** No replica builds shadows yet, so a split waits until it is cancelled. */
-  isReadyToSplit(_group: GroupId): boolean {
-    return false;
   }
 
   suspects(node: NodeId): boolean {

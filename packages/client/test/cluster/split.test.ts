@@ -1,0 +1,93 @@
+/** The plan, the progress and the recovery of a split, as the client derives them from the nodes' statuses. */
+import type { Layout } from '@kvorum/common';
+import { describe, expect, it } from 'vitest';
+import { layoutOf, ScriptedCluster } from './scripted-cluster.ts';
+
+const THREE = [1, 2, 3];
+const start: Layout = { ...layoutOf(1, THREE, [THREE, THREE]), clusterVersion: 8 };
+const preparing: Layout = { ...start, epoch: 2, goal: { rebalance: true, partitions: 2 } };
+const committed: Layout = { ...preparing, ...layoutOf(3, THREE, [THREE, THREE, THREE]), formerCounts: [1] };
+const request = { type: 'partitions', count: 2 } as const;
+
+function accepting(layout = start): ScriptedCluster {
+  const cluster = new ScriptedCluster(layout);
+  cluster.onChange = () => ({ type: 'layout', layout: preparing });
+  return cluster;
+}
+
+describe('the plan', () => {
+  it('names the disk space, the time and the clients of 0.7', async () => {
+    const cluster = accepting();
+    cluster.fieldsOf = (node) => ({ splitNeeds: { bytes: node, spareBytes: 9, durationMs: 10 * node } });
+    const shop = { token: '', address: '10.0.0.9', name: 'shop' };
+    const groups = [{ ...shop, outdatedConnections: 2 }, { name: 'new' }];
+    cluster.clientsOf = (node) => (node === 2 ? { groups, outdatedConnections: 2 } : { groups: [] });
+    expect((await cluster.api.plan(request)).split).toEqual({
+      from: 1,
+      to: 2,
+      disks: THREE.map((node) => ({ node, neededBytes: node, spareBytes: 9 })),
+      durationMs: 30,
+      refusedConnections: 2,
+      refusedClients: [{ node: 'n2', ...shop, connections: 2 }],
+    });
+  });
+
+  it('is refused for a short disk, a restore or an old version, before anything starts', async () => {
+    const short = accepting();
+    short.fieldsOf = (node) => ({ splitNeeds: { bytes: 2048, spareBytes: node === 3 ? 1024 : 4096, durationMs: 1 } });
+    const restoring = accepting();
+    restoring.reportOf = () => ({
+      restore: { digest: '', clusterId: '', madeMs: 0, keys: 2, restored: 1, resumable: true },
+    });
+    for (const [cluster, reason] of [
+      [short, /n3 needs 2 ?KiB and can spare 1 ?KiB; free some space/],
+      [restoring, /a restore is unfinished/],
+      [accepting({ ...start, clusterVersion: 7 }), /kvorum cluster finalize/],
+    ] as const) {
+      await expect(cluster.api.change(request)).rejects.toThrow(reason);
+      expect(cluster.changes).toEqual([]);
+    }
+  });
+});
+
+describe('the progress', () => {
+  it('sums the copies, and names a node that is stuck', async () => {
+    const cluster = new ScriptedCluster(preparing);
+    cluster.fieldsOf = (node) => ({
+      changeIdleMs: 9000,
+      shadows: { isReady: node !== 2, copiedBytes: node === 2 ? 1 : 5, totalBytes: 5 },
+    });
+    expect(await cluster.api.progress()).toMatchObject({
+      split: { stage: 'preparing', to: 2, copiedBytes: 11, totalBytes: 15 },
+      blockedBy: expect.stringContaining('n2 makes no progress'),
+    });
+  });
+
+  it('counts the partitions that serve after the commit', async () => {
+    const cluster = new ScriptedCluster(committed);
+    cluster.reportOf = (_node, group) => (group === 1 ? { splits: 1 } : { leading: false });
+    expect((await cluster.api.progress()).split).toEqual({ stage: 'cutting', to: 2, serving: 1 });
+  });
+
+  it('ends with the reason when healing cancels the split, although the healing goes on', async () => {
+    const cluster = accepting();
+    const healing = { ...start, epoch: 3, goal: { rebalance: false }, failure: 'the split was cancelled' };
+    const onProgress = (): void => void (cluster.current = healing);
+    await expect(cluster.api.change(request, { onProgress })).rejects.toMatchObject({
+      code: 'cancelled',
+      message: expect.stringContaining('the split was cancelled'),
+    });
+  });
+});
+
+describe('a recovery', () => {
+  it.each([
+    [0, 7],
+    [1, undefined],
+  ])('takes a missing child from a parent with %i cuts at the revision %s', async (splits, revision) => {
+    const cluster = new ScriptedCluster(committed);
+    cluster.down.add(1).add(2);
+    cluster.reportOf = (_node, group) => (group === 2 ? { logLength: 0 } : { logLength: 5, revision: 7, splits });
+    expect((await cluster.api.planRecovery()).groups[2]).toEqual({ group: 2, from: THREE, to: [3], revision });
+  });
+});

@@ -1,0 +1,66 @@
+/** Whole nodes that plan, commit, cancel and finish a split. */
+import type { RequestBody } from '@kvorum/common';
+import { decodeReplies, encodeRequests } from '@kvorum/common';
+import { FakeConnection } from '@kvorum/testing';
+import { expect, it } from 'vitest';
+import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+
+const KEY = Uint8Array.of(1);
+const INTO_FOUR = { type: 'partitions', count: 4 } as const;
+
+it('splits, spreads the new partitions, and reports each step', () => {
+  const cluster = MemoryCluster.form(4, { partitions: 1 });
+  cluster.split(4);
+  const { groups, formerCounts } = cluster.layout;
+  const loads = cluster.ids.map((id) => groups.slice(1).filter(({ members }) => members.includes(id)).length);
+  expect([formerCounts, loads]).toEqual([[1], [3, 3, 3, 3]]);
+  const { node, log, metrics } = cluster.server(1);
+  expect(log).toMatch(/prepare a split from 1 into 4.*has committed.*all 4 partitions serve.*change is complete/s);
+  node.collectMetrics();
+  expect(metrics.value('partitions')).toBe(4);
+});
+
+it('goes on when the coordinator dies', () => {
+  const cluster = MemoryCluster.form(3, { partitions: 1 });
+  cluster.request(1, INTO_FOUR);
+  cluster.kill(cluster.server(1).node.group(0)?.leader ?? 0);
+  cluster.settle();
+  expect(cluster.layout.groups).toHaveLength(5);
+});
+
+it('cancels the split when a disk fills, and can split afterwards', () => {
+  const cluster = MemoryCluster.form(3, { partitions: 1 });
+  cluster.request(1, INTO_FOUR);
+  cluster.server(3).isFull = true;
+  cluster.settle();
+  expect(cluster.layout.failure).toMatch(/the split was cancelled without loss: the disk of n3/);
+  expect(cluster.layout.groups).toHaveLength(2);
+  cluster.server(3).isFull = false;
+  cluster.until(() => cluster.request(1, INTO_FOUR, true)?.type === 'layout');
+  cluster.run(2000);
+  cluster.split(4);
+  expect(cluster.layout.groups).toHaveLength(5);
+});
+
+it('serves a client of 0.7 until the commit, and then ends its requests and its watches', () => {
+  const cluster = MemoryCluster.form(3, { partitions: 1 });
+  const { node } = cluster.server(1);
+  const connection = Object.assign(new FakeConnection(), { protocolVersion: 16 });
+  const link = node.openClient(connection);
+  const lastReplyTo = (id: number) =>
+    connection.sent.flatMap(decodeReplies).findLast((reply) => reply.id === id && reply.more !== true)?.body;
+  const send = (id: number, body: RequestBody, credit?: number): void =>
+    node.onClientFrame(link, encodeRequests([{ id, body, credit }]));
+
+  send(1, { type: 'watch', target: { type: 'key', key: KEY }, groups: [{ group: 1, from: undefined }] }, 2 ** 16);
+  cluster.request(1, INTO_FOUR);
+  send(2, { type: 'layout' });
+  cluster.settle();
+  send(3, { type: 'group', forward: true, request: { type: 'read', group: 1, query: { type: 'get', key: KEY } } });
+  cluster.until(() => lastReplyTo(3) !== undefined);
+
+  expect(lastReplyTo(2)).toHaveProperty('layout.goal', { rebalance: true });
+  const message = expect.stringContaining('upgrade the client');
+  expect(lastReplyTo(1)).toMatchObject({ code: 'unsupported', message });
+  expect(lastReplyTo(3)).toMatchObject({ code: 'unsupported-version', message });
+});
