@@ -7,7 +7,7 @@
  *
  * State: the groups, the watches, and the work that is left for the next turn. Invariants: nothing is matched or sent
  * while a replica applies entries; each of the three stages spends about `watchBytesPerTurnMax` in a turn at most;
- * without watches no timer runs.
+ * a watch gets nothing from a replica with another number of splits; without watches no timer runs.
  */
 import type {
   CancelTimer,
@@ -122,10 +122,7 @@ export class WatchHub implements WatchOwner {
     ring.reset(replica.applied.revision, 'restarted');
     const reader = new HistoryReader(this.#host.stateStorage);
     const query: RevisionQuery = (done) => this.#queryRevision(id, done);
-    this.#groups.set(
-      id,
-      new WatchedGroup(id, ring, expiries, reader, replica.applied, replica.logState?.coordination, query),
-    );
+    this.#groups.set(id, new WatchedGroup(id, ring, expiries, reader, replica.applied, replica.logState, query));
     return replica;
   }
 
@@ -173,6 +170,8 @@ export class WatchHub implements WatchOwner {
       if (responder.isAbandoned()) return;
       const group = this.#isMember(id) ? this.#groups.get(id) : undefined;
       if (group === undefined) watch.end(id, this.#whyNotServed(id));
+      else if (group.splits > watch.splits) watch.end(id, { type: 'moved', epoch: this.#host.layout().epoch });
+      else if (group.splits < watch.splits) watch.end(id, { type: 'unavailable' });
       else {
         if (!group.isWatched) this.#host.onWatched?.(id);
         group.add(watch, from, now, settings.timings.watchStartMsMax);
@@ -300,6 +299,7 @@ export class WatchHub implements WatchOwner {
     const { clock, settings } = this.#host;
     const costMax = settings.limits.watchBytesPerTurnMax;
     const turn: Turn = { now: instantOf(clock), arena: this.#arena, batches: new Map(), cost: 0, sentChanges: 0 };
+    for (const group of this.#awake) group.endOutdated(this.#host.layout().epoch);
     this.#match(turn, costMax);
     turn.cost = 0;
     const hasFilledLink = this.#queue.serve(turn, costMax);

@@ -38,6 +38,7 @@ export interface WatchOwner {
 export class Watch {
   readonly link: WatchLink;
   readonly target: WatchTarget;
+  readonly splits: number;
   readonly #responder: Responder;
   readonly #owner: WatchOwner;
   /** A group has no subscription while it waits for its starting revision. */
@@ -47,9 +48,10 @@ export class Watch {
   #reports = 0;
   #skippedReports = 0;
 
-  constructor({ target, groups }: WatchRequest, responder: Responder, link: WatchLink, owner: WatchOwner) {
+  constructor({ target, groups, splits = 0 }: WatchRequest, responder: Responder, link: WatchLink, owner: WatchOwner) {
     this.link = link;
     this.target = target;
+    this.splits = splits;
     this.#responder = responder;
     this.#owner = owner;
     for (const { group } of groups) this.#groups.set(group, undefined);

@@ -7,11 +7,13 @@
  * named keys from which that feed could catch up.
  *
  * State: the group's watches, and those that wait to start. Invariants: a start is judged only by a query that was sent
- * after its request had arrived; no subscription starts at or above an open intent that writes its target.
+ * after its request had arrived; no subscription starts at or above an open intent that writes its target; a
+ * watch is added only with the replica's number of splits.
  */
 import type { GroupId, Version, WatchEnd, WatchTarget } from '@kvorum/common';
 import { WATCH_PROGRESS_MS } from '@kvorum/common';
 import type { Instant } from '../../support/instant.ts';
+import { mark } from '../../support/marks.ts';
 import type { AppliedState } from '../../replication/replication-protocol.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
 import type { HistoryView } from '../../state/history/history-view.ts';
@@ -25,6 +27,11 @@ import type { SubscribedGroup } from './subscription.ts';
 import type { Watch } from './watch.ts';
 
 type WatchedState = Pick<AppliedState, 'revision' | 'isBeingReplaced'>;
+
+interface WatchedLog {
+  readonly coordination: CoordinationView | undefined;
+  readonly splits: number;
+}
 
 interface Start {
   from: Version | undefined;
@@ -42,7 +49,7 @@ export class WatchedGroup implements SubscribedGroup {
   readonly confirmations: Confirmations;
   readonly historyReader: HistoryReader;
   readonly #applied: WatchedState;
-  readonly #coordination: CoordinationView | undefined;
+  readonly #log: WatchedLog | undefined;
   readonly #watches = new Set<Watch>();
   readonly #starts = new Map<Watch, Start>();
   #needsQuery = false;
@@ -53,7 +60,7 @@ export class WatchedGroup implements SubscribedGroup {
     expiries: ChangeRing,
     historyReader: HistoryReader,
     applied: WatchedState,
-    coordination: CoordinationView | undefined,
+    log: WatchedLog | undefined,
     query: RevisionQuery,
   ) {
     this.id = id;
@@ -62,15 +69,19 @@ export class WatchedGroup implements SubscribedGroup {
     this.confirmations = new Confirmations(query);
     this.historyReader = historyReader;
     this.#applied = applied;
-    this.#coordination = coordination;
+    this.#log = log;
+  }
+
+  get splits(): number {
+    return this.#log?.splits ?? 0;
   }
 
   get history(): HistoryView | undefined {
-    return this.#coordination?.history.view;
+    return this.#log?.coordination?.history.view;
   }
 
   get largeCommits(): SubscribedGroup['largeCommits'] {
-    return this.#coordination?.largeCommits;
+    return this.#log?.coordination?.largeCommits;
   }
 
   get isBeingReplaced(): boolean {
@@ -131,6 +142,15 @@ export class WatchedGroup implements SubscribedGroup {
     }
   }
 
+  /** Ends the watches from before a cut, which would miss the changes of the children. They are the oldest. */
+  endOutdated(epoch: number): void {
+    for (const watch of this.#watches) {
+      if (watch.splits === this.splits) return;
+      mark('split-watch-ended');
+      watch.end(this.id, { type: 'moved', epoch });
+    }
+  }
+
   endAll(end: WatchEnd): void {
     for (const watch of this.#watches) watch.end(this.id, end);
   }
@@ -143,7 +163,7 @@ export class WatchedGroup implements SubscribedGroup {
     if (from > this.#applied.revision) return false;
     // An expiry is never part of an intent.
     if (target.type === 'expiries') return true;
-    const intents = this.#coordination?.intents;
+    const intents = this.#log?.coordination?.intents;
     return target.type === 'lock' || from < (intents?.blockerOf(rangeLock(rangeOf(target), false)) ?? Infinity);
   }
 }

@@ -5,6 +5,7 @@ import { copyBytes, PAGE_BYTES_MAX, PAGE_BYTES_READ_MAX } from '@kvorum/common';
 import type { HistoryAnswer, HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
 import { pastChangeBytes } from '@kvorum/common/internal';
 import { COLD, overlap } from '../../storage/cold-read.ts';
+import { mark } from '../../support/marks.ts';
 import type { HistoryView } from '../history/history-view.ts';
 import type { Previous } from '../history/previous-records.ts';
 import type { PreviousReader } from '../history/previous-values.ts';
@@ -25,6 +26,7 @@ interface Match {
 
 /** Throws `COLD`. */
 export function historyPage(history: HistoryView, query: HistoryQuery, logMs: number): HistoryAnswer {
+  if (query.heir !== undefined) mark('split-history-of-heir');
   const { inherited } = history;
   const page = { ...changesPage(history, query), ...(inherited && { inherited }) };
   if (query.isDetailed !== true) return page;

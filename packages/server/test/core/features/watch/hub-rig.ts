@@ -17,6 +17,7 @@ export interface FakeReplica {
   readonly sink: ChangeSink;
   readonly applied: { revision: Version; readonly isBeingReplaced: boolean };
   readonly logState: {
+    splits: number;
     readonly coordination: {
       readonly intents: LockSet;
       readonly history: { readonly view: undefined };
@@ -93,7 +94,7 @@ export class HubRig {
     const create = (sink: ChangeSink): FakeReplica => ({
       sink,
       applied: { revision, isBeingReplaced: false },
-      logState: { coordination: { intents: new LockSet(), history: { view: undefined } } },
+      logState: { splits: 0, coordination: { intents: new LockSet(), history: { view: undefined } } },
       leader: undefined,
     });
     this.#replicas.set(group, this.hub.openGroup(group, create));

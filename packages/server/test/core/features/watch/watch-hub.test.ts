@@ -274,3 +274,29 @@ describe('a watch request', () => {
     expect(client.replies).toMatchObject([{ type: 'refused', code }]);
   });
 });
+
+describe('a cut', () => {
+  it('ends the watches of the earlier count before they get a later change', () => {
+    const rig = new HubRig();
+    const client = rig.connect();
+    const [live, starting] = [client.watch(prefix(''), { 1: 0 }), client.watch(prefix(''), { 1: 1 })];
+    rig.clock.settle();
+    rig.replica().logState.splits = 1;
+    rig.put('later');
+    const late = client.watch(prefix(''), { 1: 0 });
+    rig.clock.advance(10);
+    for (const stream of [live, starting, late]) expect([stream.keys, stream.of().end?.type]).toEqual([[], 'moved']);
+  });
+
+  it('must precede the watches of the new count', () => {
+    const rig = new HubRig();
+    const client = rig.connect();
+    const early = client.watch(prefix(''), { 1: 0 }, undefined, 1);
+    rig.clock.settle();
+    rig.replica().logState.splits = 1;
+    const served = client.watch(prefix(''), { 1: 0 }, undefined, 1);
+    rig.put('later');
+    rig.clock.settle();
+    expect([early.of().end, served.keys]).toEqual([{ type: 'unavailable' }, ['later']]);
+  });
+});

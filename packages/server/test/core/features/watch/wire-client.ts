@@ -106,11 +106,16 @@ export class WireClient extends FakeConnection {
     this.#submit(encodeRequests([{ id: this.#lastId, body, credit }]));
   }
 
-  watch(target: WatchTarget, from: Readonly<Record<GroupId, Version | undefined>>, credit = CREDIT): Stream {
+  watch(
+    target: WatchTarget,
+    from: Readonly<Record<GroupId, Version | undefined>>,
+    credit = CREDIT,
+    splits = 0,
+  ): Stream {
     const stream = new Stream(this.#lastId + 1, target, from);
     this.#streams.set(stream.id, stream);
     const groups = [...stream.groups].map(([group, { cursor }]) => ({ group, from: cursor }));
-    this.request({ type: 'watch', target, groups }, credit);
+    this.request({ type: 'watch', target, groups, splits }, credit);
     return stream;
   }
 
