@@ -23,7 +23,7 @@ export const historyBugs = [
     name: 'history-floor-not-raised',
     wrong: 'The history drops its oldest span, and still serves cursors from before it.',
     bound: 'watch of',
-    edits: [{ at: 'HistoryTrimmer.#dropOldest', find: 'through > floor', replace: 'false' }],
+    edits: [{ at: 'HistoryTrimmer.#onDropped', find: 'through > floor', replace: 'false' }],
   },
   {
     ...common,
