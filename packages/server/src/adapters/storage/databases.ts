@@ -308,6 +308,10 @@ class TreeStateStorage implements OwnState, StateUpkeep, SalvageableState {
     return this.#database.tree.bytes;
   }
 
+  get liveBytes(): number {
+    return this.#database.reclaimer.liveBytes;
+  }
+
   get isSlow(): boolean {
     return this.#reads?.isSlow === true;
   }

@@ -152,8 +152,8 @@ export interface AppliedStateStorage {
    * group's shadows. A storage without this method has no shadows, so its node cannot split. @internal
    */
   shadowNote?(group: GroupId): Uint8Array | undefined;
-  /** The size of all files, including garbage and shadows. @internal */
-  readonly bytes?: number;
+  /** The estimated size on disk of all states and shadows. @internal */
+  readonly liveBytes?: number;
   install(group: GroupId): StateInstall;
   /** `done` is called once everything is on disk. Reads see the batch then, not before. */
   commit(mutations: readonly StateMutation[], done: () => void): void;

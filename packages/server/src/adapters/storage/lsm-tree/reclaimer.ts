@@ -91,11 +91,21 @@ export class Reclaimer {
   #mayHaveOldBacklog = true;
   /** Consecutive checks whose compaction found no space. */
   #failures = 0;
+  /** The live data that the last check found, and the tree's committed bytes at its start. */
+  #estimate: { readonly liveBytes: number; readonly committedBytes: number } | undefined;
 
   constructor(tree: Tree, host?: ReclaimerHost) {
     this.#host = host;
     this.#tree = tree;
     this.#committedBytes = tree.committedBytes;
+  }
+
+  /** The size of the tree without garbage. Everything that was committed since the last check counts as live. */
+  get liveBytes(): number {
+    const { bytes, committedBytes } = this.#tree;
+    const estimate = this.#estimate;
+    if (estimate === undefined) return bytes;
+    return Math.min(bytes, estimate.liveBytes + committedBytes - estimate.committedBytes);
   }
 
   get isWorking(): boolean {
@@ -172,7 +182,9 @@ export class Reclaimer {
     this.#isWorking = true;
     const tombstoneBytes = this.#tombstoneBytes;
     try {
+      const { bytes, committedBytes } = this.#tree;
       const garbage = await this.#tree.estimateGarbage();
+      this.#estimate = { liveBytes: Math.max(0, Math.ceil(bytes - garbage.bytes)), committedBytes };
       if (garbage.bytes >= this.#scarceBytes(isIdle)) await this.#compact(garbage.bytes, GARBAGE_SHARE_MIN);
       else if (this.#isWorthCompacting(garbage, isIdle))
         await this.#compact(garbage.bytes, TOLERATED_OF_THRESHOLD * (isIdle ? WHEN_IDLE : WHEN_BUSY).share);

@@ -75,7 +75,7 @@ interface Turn {
   pauseMs: number;
 }
 
-/** Shadows leave this multiple of the disk's reserve free, so that they never cause a write to be refused. */
+/** Shadows leave this multiple of the disk's reserve free, so that the copy stops before writes are refused. */
 const RESERVES_KEPT = 1.25;
 /** A typical rate of the copy on a node that serves. */
 const COPIED_BYTES_PER_SECOND = 16 * 1024 * 1024;
@@ -110,7 +110,7 @@ export class Shadows {
   }
 
   get needs(): SplitNeeds {
-    const bytes = this.#ports.stateStorage.bytes ?? 0;
+    const bytes = this.#ports.stateStorage.liveBytes ?? 0;
     const rate = Math.min(COPIED_BYTES_PER_SECOND, this.#host.settings.limits.snapshotBytesPerSecond);
     return {
       isSupported: this.#dataReplicas().every((replica) => this.#canSplit(replica)),
@@ -129,7 +129,7 @@ export class Shadows {
     if (planned === undefined && behind.length === 0) return undefined;
     const isReady = behind.every(({ group }) => this.isReady(group, counts));
     const copiedBytes = behind.reduce((sum, { group }) => sum + (this.#progressOf(group)?.copiedBytes ?? 0), 0);
-    const parentBytes = isReady ? 0 : (this.#ports.stateStorage.bytes ?? 0) - copiedBytes;
+    const parentBytes = isReady ? 0 : (this.#ports.stateStorage.liveBytes ?? 0) - copiedBytes;
     const isShortOfDisk = this.#shortUnder === layout;
     return { counts, isReady, isShortOfDisk, copiedBytes, totalBytes: Math.max(copiedBytes, parentBytes) };
   }
@@ -281,7 +281,8 @@ export class Shadows {
 
   #spareBytes(): number {
     const { space } = this.#ports.logStorage;
-    return space === undefined ? Infinity : space.freeBytes - RESERVES_KEPT * space.reserveBytes;
+    if (space === undefined) return Infinity;
+    return space.freeBytes - RESERVES_KEPT * space.reserveBytes - this.#sizes.commitBytes;
   }
 
   #progressOf(group: GroupId): Progress | undefined {
