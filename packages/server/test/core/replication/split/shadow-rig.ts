@@ -119,11 +119,15 @@ export class ShadowRig {
     this.state = new ScriptedState();
     this.state.onCut = () => (this.splits += 1);
     const { clock, storage, replicas, logger, logStorage } = this;
+    const splitsOf = () => this.splits;
     replicas.set(PARENT, {
       group: PARENT,
       applied: this.state,
       logState: { coordination: { history: { table: {} } } },
       input() {},
+      get splits() {
+        return splitsOf();
+      },
     });
     const base = settingsWith({});
     const settings = { ...base, limits: { ...base.limits, flushBytes: 128, snapshotChunkBytes: 32, ...this.#limits } };
@@ -143,7 +147,6 @@ export class ShadowRig {
         replicas,
         flusher: this.flusher,
         layout: () => this.layout,
-        splitsOf: () => this.splits,
         leftovers: () => [],
         wake: (group) => this.woken.push(group),
       },
