@@ -32,7 +32,7 @@ export interface Tenure {
    * revoked the lease or was told of its loss, if that was earlier.
    */
   readonly reliedUntilMs: number;
-  /** When the lease first ended in its home group, or in a group where it had keys. */
+  /** When the lease first ended in its home group, or in a group where it had keys or its claim. */
   readonly ended: LogMoment | undefined;
 }
 

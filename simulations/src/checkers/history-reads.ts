@@ -93,7 +93,10 @@ export function historyComplaints(
   const absent = [...matching.slice(0, first), ...(isComplete ? matching.slice(first + changes.length) : [])];
   const missing = absent.find(({ revision, decidedMs }) => revision > mayLack && decidedMs < startMs);
   if (missing !== undefined) return [`history ${name}: lacks ${describe(missing)}, which must be retained`];
-  const mustLack = trims.findLast(({ at }) => at.decidedMs < startMs)?.mustLack ?? 0;
+  const mustLack = trims.reduce(
+    (most, trim) => (trim.at.decidedMs < startMs ? Math.max(most, trim.mustLack) : most),
+    0,
+  );
   const kept = changes.find(({ revision }) => revision <= mustLack);
   return kept === undefined ? [] : [`history ${name}: returned ${describe(kept)}, which must be gone`];
 }
@@ -134,7 +137,7 @@ function isPurged({ key, revision }: KeyChange, purges: readonly Purge[]): boole
 }
 
 function mayLackAt(trims: readonly Trim[], atMs: number): number {
-  return trims.findLast(({ at }) => at.proposedMs <= atMs)?.mayLack ?? 0;
+  return trims.reduce((most, { at, mayLack }) => (at.proposedMs <= atMs ? Math.max(most, mayLack) : most), 0);
 }
 
 function isSame(a: PastChange, b: PastChange | undefined): boolean {

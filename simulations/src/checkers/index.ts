@@ -5,6 +5,8 @@ export { DecidedLogs } from './decided-logs.ts';
 export { ConfigurationChains } from './configuration-chains.ts';
 export { convergenceComplaints } from './convergence.ts';
 export type { Final } from './convergence.ts';
+export { divisionComplaints, ownerOf, rangeComplaints } from './division.ts';
+export type { StoredState } from './division.ts';
 export { Complaints } from './complaints.ts';
 export { countIncrements, exactlyOnceComplaints } from './exactly-once.ts';
 export { operationComplaint } from './operation-rules.ts';

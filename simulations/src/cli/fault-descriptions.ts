@@ -42,5 +42,6 @@ export const faultDescriptions: Readonly<Record<FaultKind, string>> = {
   leaders: 'The operator gives all groups to a single leader, or spreads their leaders evenly again.',
   rebalance: 'The operator spreads the replicas evenly over the nodes.',
   replication: 'The operator changes the replication factor.',
+  partitions: 'The operator splits the partitions.',
   cancel: 'The operator cancels a membership change.',
 };

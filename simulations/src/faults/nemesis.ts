@@ -16,7 +16,7 @@ import { PowerOff } from '../world/world.ts';
 import { measureNoise } from './noise.ts';
 
 /** The operator's requests. They count as faults, so that a failing run can be shrunk without them. */
-export const changeKinds = ['add', 'drain', 'rebalance', 'replication', 'leaders', 'cancel'] as const;
+export const changeKinds = ['add', 'drain', 'rebalance', 'replication', 'leaders', 'partitions', 'cancel'] as const;
 
 export const faultKinds = [
   'crash',

@@ -86,6 +86,8 @@ function describe(change: ClusterChange): string {
       return `drain ${change.nodes.map(nodeName).join(', ')}`;
     case 'replication':
       return `set replication ${change.factor}`;
+    case 'partitions':
+      return `set partitions ${change.count}`;
     case 'leaders':
       if (change.singleLeader === undefined) return 'set leaders even';
       return `set leaders single${change.singleLeader.preferred ? ` ${nodeName(change.singleLeader.preferred)}` : ''}`;

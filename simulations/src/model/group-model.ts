@@ -6,7 +6,7 @@
  * Invariant: there is at most one change per key and revision.
  */
 import type { GroupId, LeaseId, Version } from '@kvorum/common';
-import { formatLeaseId } from '@kvorum/common';
+import { formatLeaseId, homeOfLease } from '@kvorum/common';
 import type { Batch } from '@kvorum/server/core';
 import type { Claim, Countdown, Credit, DecidedChange, LogMoment, RecordedChange } from '../checkers/index.ts';
 import type { Locks, Resource } from './intents.ts';
@@ -42,6 +42,8 @@ export interface Value {
 
 interface Part {
   readonly ttlMs: number;
+  /** The revision that created the part. */
+  readonly grantedAt: Version;
   /** In the lease's home group: for each other group, the revision that created the lease's part there. */
   readonly links: Map<GroupId, Version>;
 }
@@ -54,8 +56,18 @@ export interface ModelClaim extends Mutable<Claim> {
 
 export interface LeaseEnd {
   readonly lease: LeaseId;
-  readonly hadKeys: boolean;
+  /** Whether a key or a claim ended with the lease. */
+  readonly wasInUse: boolean;
   readonly at: LogMoment;
+}
+
+/** A cut, as one of its heirs sees it. */
+export interface Cut {
+  readonly parent: GroupId;
+  readonly heir: GroupId;
+  /** Every count of partitions, including the new one. */
+  readonly counts: readonly number[];
+  ownerOf(key: string): GroupId;
 }
 
 export class GroupModel {
@@ -65,9 +77,9 @@ export class GroupModel {
   readonly idempotencyKeys = new Set<string>();
   readonly intents = new Intents();
   readonly retention = new Retention();
-  readonly countdowns: Countdown[] = [];
-  readonly claims: ModelClaim[] = [];
-  readonly leaseEnds: LeaseEnd[] = [];
+  countdowns: Countdown[] = [];
+  claims: ModelClaim[] = [];
+  leaseEnds: LeaseEnd[] = [];
   readonly #changes: ModelChange[] = [];
   readonly credits: Credit[] = [];
   readonly #keyTimers = new Map<string, Timer>();
@@ -88,6 +100,8 @@ export class GroupModel {
   #intentOrigin: Origin | undefined;
   /** The time of each open intent: that of its prepare, and then that of its transaction. */
   readonly #intentTimes = new Map<Version, number>();
+  /** Whether the key is in the group's range. Before the first cut, every key counts as held. */
+  holds: (key: string) => boolean = () => true;
   /** Whether the command that is being applied is a plain put. */
   isPlainPut = false;
 
@@ -95,8 +109,13 @@ export class GroupModel {
     return this.#revision;
   }
 
-  /** In the order of revisions. An intent's changes have the revision of its prepare. */
+  /** The changes of the keys that the group holds now. */
   get changes(): readonly ModelChange[] {
+    return this.loggedChanges.filter(({ key }) => this.holds(key));
+  }
+
+  /** In the order of revisions. An intent's changes have the revision of its prepare. */
+  get loggedChanges(): readonly ModelChange[] {
     return this.#changes.toSorted((a, b) => a.revision - b.revision);
   }
 
@@ -308,7 +327,7 @@ export class GroupModel {
    * Creates this group's part of the lease if necessary, and extends its deadline. The deadline never moves earlier.
    */
   grant(lease: LeaseId, ttlMs: number, remainingMs: number): void {
-    if (!this.parts.has(lease)) this.parts.set(lease, { ttlMs, links: new Map() });
+    if (!this.parts.has(lease)) this.parts.set(lease, { ttlMs, grantedAt: this.#revision, links: new Map() });
     if ((this.#leaseTimers.get(lease)?.deadlineMs ?? -1) >= this.#leaseMs + remainingMs) return;
     this.#stop(this.#leaseTimers, lease);
     this.#leaseTimers.set(lease, this.#start(`lease ${formatLeaseId(lease)}`, this.#leaseMs, remainingMs));
@@ -320,8 +339,9 @@ export class GroupModel {
     const keys = this.#keysOf(lease);
     for (const key of keys.sort()) this.remove(key, type);
     const claim = this.claims.findLast((each) => each.lease === lease);
+    const wasInUse = keys.length > 0 || (claim !== undefined && claim.ended === undefined);
     if (claim !== undefined) claim.ended ??= { revision: this.#revision, at: this.#at };
-    this.leaseEnds.push({ lease, hadKeys: keys.length > 0, at: this.#at });
+    this.leaseEnds.push({ lease, wasInUse, at: this.#at });
   }
 
   #keysOf(lease: LeaseId): string[] {
@@ -336,6 +356,45 @@ export class GroupModel {
 
   queueOf(name: string): ModelClaim[] {
     return this.claims.filter((claim) => claim.name === name && claim.ended === undefined);
+  }
+
+  // ---- splits ----
+
+  /** Keeps what the heir gets at the cut. The models of the other heirs answer for the rest. */
+  divide(cut: Cut): void {
+    const { parent, heir } = cut;
+    this.holds = (key) => cut.ownerOf(key) === heir;
+    for (const [lease, part] of this.parts) this.#divideLease(lease, part, cut);
+    for (const [key, timer] of this.#keyTimers) if (!this.holds(key)) this.#disown(timer);
+    for (const byKey of [this.values, this.#keyTimers, this.#staleTimers, this.#leaseOfKey, this.#absentFrom])
+      for (const key of byKey.keys()) if (!this.holds(key)) byKey.delete(key);
+    this.claims = this.claims.filter(({ name }) => this.holds(name));
+    if (heir === parent) return;
+    this.countdowns = this.countdowns.filter(({ ended }) => ended === undefined);
+    this.leaseEnds = [];
+    this.intents.disown();
+    this.retention.inherit(parent, this.#revision);
+  }
+
+  #divideLease(lease: LeaseId, { links, grantedAt }: Part, { parent, heir, counts, ownerOf }: Cut): void {
+    if (homeOfLease(lease) !== parent) return;
+    const names = this.claims.filter((claim) => claim.lease === lease && !claim.ended).map(({ name }) => name);
+    const users = [...this.#keysOf(lease), ...names].map(ownerOf);
+    if (heir === parent) {
+      const [former, count] = counts.slice(-2) as [number, number];
+      for (const [group, revision] of [...links])
+        for (let child = group + former; child <= count; child += former) links.set(child, revision);
+      for (const user of users) if (user !== parent) links.set(user, grantedAt);
+    } else if (users.includes(heir)) links.clear();
+    else {
+      this.#disown(this.#leaseTimers.get(lease));
+      this.#leaseTimers.delete(lease);
+      this.parts.delete(lease);
+    }
+  }
+
+  #disown(timer: Timer | undefined): void {
+    this.countdowns = this.countdowns.filter((countdown) => countdown !== timer?.countdown);
   }
 
   #start(name: string, nowMs: number, ttlMs: number): Timer {

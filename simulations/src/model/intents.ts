@@ -36,6 +36,10 @@ export class Intents implements GroupIntents {
   /** The open intents by revision, the oldest first. */
   readonly #open = new Map<Version, Intent>();
 
+  get hasOpen(): boolean {
+    return this.#open.size > 0;
+  }
+
   /** Everything that an open intent has locked. */
   get locked(): Resource[] {
     return [...this.#open.values()].flatMap(({ shared, exclusive }) => [...shared, ...exclusive]);
@@ -82,6 +86,16 @@ export class Intents implements GroupIntents {
   resolve(intent: IntentId, base: Version, isPart: boolean): void {
     const name = isPart ? 'partsWatermark' : 'watermark';
     if (!this.records.some((record) => isSame(record, intent))) this[name] = Math.max(this[name], base + 1);
+  }
+
+  /** Forgets the parent's transactions, as the child of a split does. */
+  disown(): void {
+    this.fates.clear();
+    this.commits.length = 0;
+    this.records = [];
+    this.watermark = 0;
+    this.partsWatermark = 0;
+    this.deferredExpiries = 0;
   }
 
   forget(intent: IntentId): void {

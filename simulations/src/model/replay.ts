@@ -1,12 +1,15 @@
 /**
- * Replays a group's decided log through the model: log time, revisions, and sessions, which decide whether a command is
- * executed. Sessions are never evicted here, so a scenario that replays its logs must keep the default limits on them.
+ * Replays a group's decided log through the model: log time, revisions, cuts, and sessions, which decide whether a
+ * command is executed. Sessions are never evicted here, so a scenario that replays its logs must keep the default
+ * limits on them.
  */
-import type { Limits } from '@kvorum/common';
+import type { Command, Limits, Routing } from '@kvorum/common';
 import { decodeCommands } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import type { LoggedCommand } from '@kvorum/server/core';
 import { decodeBatch } from '@kvorum/server/core';
 import type { LogMoment } from '../checkers/index.ts';
+import { ownerOf } from '../checkers/index.ts';
 import { execute, expireNamed } from './execute.ts';
 import { GroupModel } from './group-model.ts';
 
@@ -20,9 +23,19 @@ interface Session {
   readonly executed: Set<number>;
 }
 
-export function replay(entries: readonly DecidedEntry[], { sessionWindowMax }: Limits): GroupModel {
+/** These commands end the transactions of any count of partitions. */
+const OF_ANY_COUNT: readonly Command['type'][] = ['finish', 'resolve', 'forget'];
+
+/** A child's entries begin with those of its ancestors. The replay ends before the cut that outdates the address. */
+export function replay(
+  entries: readonly DecidedEntry[],
+  address: GroupAddress,
+  routing: Routing,
+  { sessionWindowMax }: Limits,
+): GroupModel {
   const model = new GroupModel();
   const sessions = new Map<number, Session>();
+  let splits = 0;
 
   function admits(session: Session | undefined, sequence: number, floor: number): boolean {
     if (session === undefined) return false;
@@ -31,26 +44,42 @@ export function replay(entries: readonly DecidedEntry[], { sessionWindowMax }: L
     return isInWindow && !session.executed.has(sequence);
   }
 
-  function apply(logged: LoggedCommand): void {
+  function cut(counts: readonly number[]): void {
+    const [parent, heir] = counts.slice(-2).map((count) => 1 + ((address.group - 1) % count)) as [number, number];
+    splits += 1;
+    if (heir !== parent) sessions.clear();
+    model.divide({ parent, heir, counts, ownerOf: (key) => ownerOf({ routing, counts }, key) });
+  }
+
+  /** Returns false at the end of the replay. */
+  function apply(logged: LoggedCommand): boolean {
     switch (logged.type) {
       case 'open-session':
         sessions.set(model.nextRevision(), { floor: 0, executed: new Set() });
-        return;
+        return true;
       case 'advance':
         model.nextRevision(logged.after);
-        return;
+        return true;
       case 'recover':
         throw new Error('the model has no unsafe recovery');
+      case 'cut':
+        if (logged.counts.length !== splits + 2 || model.intents.hasOpen) return true;
+        if (splits === address.splits) return false;
+        model.nextRevision();
+        cut(logged.counts);
+        return true;
       case 'execute':
         for (const { sequence, command } of decodeCommands(logged.commands)) {
+          const isCurrent = (logged.splits ?? 0) === splits || OF_ANY_COUNT.includes(command.type);
           model.isPlainPut = command.type === 'put';
           expireNamed(model, command);
           model.nextRevision(logged.after);
           const session = sessions.get(logged.session);
           // Nodes send their own commands in session 0, which deduplicates nothing.
           if (logged.session !== 0 && !admits(session, sequence, logged.floor)) continue;
-          if (execute(model, command)) session?.executed.add(sequence);
+          if (isCurrent && execute(model, command)) session?.executed.add(sequence);
         }
+        return true;
     }
   }
 
@@ -58,7 +87,7 @@ export function replay(entries: readonly DecidedEntry[], { sessionWindowMax }: L
     if (entry.payload === undefined) continue;
     const batch = decodeBatch(entry.payload);
     model.beginEntry(batch, entry);
-    for (const logged of batch.commands) apply(logged);
+    if (!batch.commands.every(apply)) break;
   }
   return model;
 }

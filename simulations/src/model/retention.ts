@@ -6,7 +6,7 @@
  * State: the policy, the recorded changes, the purges of ranges, and every move of the two bounds. Invariant: the
  * bounds only rise.
  */
-import type { Version } from '@kvorum/common';
+import type { GroupId, Version } from '@kvorum/common';
 import { decodeUtf8 } from '@kvorum/common';
 import type { HistoryPolicy, HistorySetCommand } from '@kvorum/common/internal';
 import { HISTORY_AGE_MS_DEFAULT, HISTORY_BYTES_DEFAULT, HISTORY_SKEW_MS_MAX } from '@kvorum/common/internal';
@@ -42,6 +42,8 @@ interface Step {
 export class Retention {
   readonly trims: Trim[] = [];
   readonly purges: Omit<Purge, 'isAcknowledged'>[] = [];
+  /** The ancestors, each with the revision up to which it stores the changes. */
+  readonly inheritances: { readonly parent: GroupId; readonly revision: Version }[] = [];
   origin: Origin = { wallMs: 0, decidedMs: 0, prefixes: [], keeps: 'none' };
   #policy: HistoryPolicy = {
     isEnabled: true,
@@ -56,6 +58,8 @@ export class Retention {
   #ownBytes = 0;
   /** The number of groups that share the policy's size. 0 until an entry has had a header. */
   #shares = 0;
+  /** The number of shares before any split. A parent may keep trimming in the steps of that larger budget. */
+  #firstShares = 0;
   /** The log time without the credits for downtime, which do not age the history. */
   #logMs = 0;
   #creditedMs = 0;
@@ -75,6 +79,7 @@ export class Retention {
     const wallMs = isVersion4 && lastMs - headerMs <= HISTORY_SKEW_MS_MAX ? Math.max(lastMs, headerMs) : headerMs;
     this.origin = { wallMs, decidedMs: at.decidedMs, prefixes, keeps };
     this.#shares = header?.shares ?? this.#shares;
+    this.#firstShares ||= this.#shares;
     this.#creditedMs += header?.creditMs ?? 0;
     this.#logMs = logMs - this.#creditedMs;
     this.#at = at;
@@ -95,7 +100,8 @@ export class Retention {
    * step.
    */
   add(revision: Version, bytes: number, previousBytes: number): void {
-    const [startByte, ownByte, stepBytes] = [this.#bytes, this.#ownBytes, this.#budget / STEPS];
+    const [startByte, ownByte] = [this.#bytes, this.#ownBytes];
+    const stepBytes = (this.#budget * (this.#shares / this.#firstShares || 1)) / STEPS;
     const first =
       this.origin.keeps === 'all' ? this.#steps.find((step) => step.ownByte >= ownByte - stepBytes) : undefined;
     const earliestByte = Math.max(0, Math.min(startByte - stepBytes, first?.startByte ?? startByte));
@@ -118,6 +124,12 @@ export class Retention {
     );
     if (command.purges || this.#budget === 0) this.#raise(revision, revision);
     this.#trim();
+  }
+
+  /** Begins the history of a split's child. The earlier changes stay with the parent, which also trims them. */
+  inherit(parent: GroupId, revision: Version): void {
+    this.inheritances.push({ parent, revision });
+    this.#steps = [];
   }
 
   purge(start: string, end: string | undefined, revision: Version): void {

@@ -93,6 +93,8 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
       return part('layout', NO_GROUP, `layout, epoch ${message.layout.epoch}`);
     case 'spare':
       return part('layout', NO_GROUP, 'a spare is waiting');
+    case 'split-report':
+      return part('layout', NO_GROUP, 'progress of a split');
     case 'disk-full':
     case 'disk-space':
     case 'size-request':

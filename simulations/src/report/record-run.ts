@@ -200,5 +200,6 @@ const shownAs: Readonly<Record<NemesisKind, FaultKind | undefined>> = {
   rebalance: 'other',
   leaders: 'other',
   replication: 'other',
+  partitions: 'other',
   cancel: 'other',
 };

@@ -41,7 +41,7 @@ export class Agreement implements WorldWatcher {
     const states: ReplicaState[] = [];
     for (const process of processes) {
       const disk = this.#world.disk(process);
-      for (let group = 0; group <= this.#world.options.partitions; group += 1) {
+      for (let group = 0; group <= this.#world.partitions; group += 1) {
         const appliedIndex = disk.appliedIndex(group);
         const isReplica = this.#world.node(process)?.group(group) !== undefined;
         if (isReplica || appliedIndex > 0)
@@ -60,7 +60,7 @@ export class Agreement implements WorldWatcher {
     const node = this.#world.node(process);
     const seen = this.#seen[process];
     if (node === undefined || seen === undefined) return;
-    for (let group = 0; group <= this.#world.options.partitions; group += 1) {
+    for (let group = 0; group <= this.#world.partitions; group += 1) {
       const replica = node.group(group);
       if (replica?.log === undefined) continue;
       const { log } = replica;

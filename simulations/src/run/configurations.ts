@@ -45,7 +45,7 @@ export class Configurations implements WorldWatcher {
     const node = this.#world.node(process);
     const seen = this.#seen[process];
     if (node === undefined || seen === undefined) return;
-    for (let group = 0; group <= this.#world.options.partitions; group += 1) {
+    for (let group = 0; group <= this.#world.partitions; group += 1) {
       const log = node.group(group)?.log;
       const configuration = log?.configuration;
       const last = (seen[group] ??= { shown: undefined, voted: undefined });

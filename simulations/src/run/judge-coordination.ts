@@ -1,6 +1,7 @@
 /** Replays the decided logs through the model, and has the checkers compare the applications' histories with it. */
 import type { LeaseId } from '@kvorum/common';
 import { defaultTimings, formatLeaseId, homeOfLease } from '@kvorum/common';
+import { countsOf, splitsOf } from '@kvorum/common/internal';
 import { FORGET_ROUNDS, STALE_ROUNDS } from '@kvorum/server/core/internal';
 import type { CalmPeriod, LogMoment, Purge, Transaction } from '../checkers/index.ts';
 import {
@@ -11,6 +12,7 @@ import {
   historyComplaints,
   intentComplaints,
   latenessMs,
+  ownerOf,
   resetComplaints,
   serializabilityComplaints,
   tenureComplaints,
@@ -21,6 +23,7 @@ import {
 import type { GroupModel } from '../model/group-model.ts';
 import { replay } from '../model/replay.ts';
 import type { CoordinationLoad } from '../workload/coordination/coordination-load.ts';
+import type { GroupRead } from '../workload/coordination/history-load.ts';
 import { SECRETS } from '../workload/coordination/history-load.ts';
 import { authorOf } from '../workload/coordination/token-load.ts';
 import type { Selection, WatchLoad } from '../workload/coordination/watch-load.ts';
@@ -45,6 +48,7 @@ export function judgeCoordination(
   calm: readonly CalmPeriod[],
 ): void {
   const models = modelsOf(run, logs);
+  const splits = splitsOf(run.roster.layout);
   const wrongClocks = wrongClocksOf(run);
   const countdowns = [...models.values()].flatMap((model) =>
     withExcusedCredits(model.countdowns, model.credits, wrongClocks),
@@ -63,8 +67,14 @@ export function judgeCoordination(
     ...tenureComplaints(tenures),
     ...expiryComplaints(countdowns, calm),
     ...(wrongClocks > 1 ? [] : [...models.values()].flatMap(({ credits }) => creditComplaints(credits))),
-    ...load.watchers.flatMap((watcher) => complaintsOf(watcher, models)),
-    ...[...models].flatMap(([group, model]) => retentionComplaints(load, group, model)),
+    ...load.watchers.flatMap((watcher) => complaintsOf(run, watcher, models)),
+    // Each split justifies one reset.
+    ...load.watchers.flatMap((watcher) => unjustifiedResets(load, watcher, models).slice(splits)),
+    ...[...Array.from({ length: splits }, (_, earlier) => modelsOf(run, logs, earlier)), models].flatMap((each, at) =>
+      load.history.reads
+        .filter(({ address }) => address.splits === at)
+        .flatMap((read) => readComplaints(load, read, each, models)),
+    ),
   ];
   for (const complaint of complaints) run.expect(false, complaint);
 
@@ -93,18 +103,22 @@ export function judgeErasure(run: Run, load: CoordinationLoad, logs: LogRecorder
   for (const [group, model] of modelsOf(run, logs)) {
     const secrets = model.changes.filter(({ key }) => key.startsWith(SECRETS));
     const purges = purgesOf(load, group, model);
+    // The history from before a split stays with the parent.
+    const storing = [group, ...model.retention.inheritances.map(({ parent }) => parent)];
     for (const process of world.sound.filter((each) => !roster.isOutside(each))) {
-      const name = `group ${group} on ${processName(process)}`;
-      for (const complaint of erasureComplaints(name, world.disk(process).stateText(group), secrets, purges))
-        run.expect(false, complaint);
+      const name = `group ${storing.join(' or ')} on ${processName(process)}`;
+      const stored = storing.map((each) => world.disk(process).stateText(each)).join();
+      for (const complaint of erasureComplaints(name, stored, secrets, purges)) run.expect(false, complaint);
     }
   }
 }
 
-/** Replays each partition's decided log, and returns the models by group. */
-export function modelsOf(run: Run, logs: LogRecorder): Models {
-  const groups = Array.from({ length: run.world.options.partitions }, (_, place) => place + 1);
-  return new Map(groups.map((group) => [group, replay(logs.entriesOf(group), run.limits)]));
+/** Replays the decided log of each partition that existed after `splits` splits, and returns the models by group. */
+export function modelsOf({ roster: { layout }, limits }: Run, logs: LogRecorder, splits = splitsOf(layout)): Models {
+  const groups = Array.from({ length: countsOf(layout)[splits] ?? 0 }, (_, place) => place + 1);
+  const modelOf = (group: number): GroupModel =>
+    replay(logs.entriesOf(group), { group, splits }, layout.routing, limits);
+  return new Map(groups.map((group) => [group, modelOf(group)]));
 }
 
 /** Runs an idle cluster for `leastMs`, and longer while its heartbeat rounds leave it time to clean up transactions. */
@@ -128,50 +142,63 @@ export function hasOpenTransactions(world: World): boolean {
   });
 }
 
-function complaintsOf(watcher: WatchLoad, models: Models): string[] {
+function complaintsOf({ roster: { layout } }: Run, watcher: WatchLoad, models: Models): string[] {
   if (!watcher.isSynced) return [`stalled watch ${watcher.name}: never synced`];
-  return [...models].flatMap(([group, { changes, intents }]) => {
-    const history = watcher.historyOf(group);
+  const partitioning = { routing: layout.routing, counts: countsOf(layout) };
+  return [...models].flatMap(([group, { changes, loggedChanges, intents }]) => {
     const watched = changes.filter(({ key }) => selects(watcher.selection, key));
-    return [...watchComplaints(history, watched), ...hasMoreComplaints(history, changes, intents.partBases)];
+    const ofKeys = watcher.historyOf(group, ({ key }) => ownerOf(partitioning, key) === group);
+    const ofSender = watcher.historyOf(group, (change) => change.group === group);
+    return [...watchComplaints(ofKeys, watched), ...hasMoreComplaints(ofSender, loggedChanges, intents.partBases)];
   });
 }
 
 function purgesOf({ history }: CoordinationLoad, group: number, { retention }: GroupModel): Purge[] {
-  const acknowledged = history.purges.filter((each) => each.group === group).map(({ revision }) => revision);
-  return retention.purges.map((purge) => ({ ...purge, isAcknowledged: acknowledged.includes(purge.revision) }));
+  const isAcknowledged = (revision: number): boolean => {
+    const loggedBy = retention.inheritances.find((inherited) => revision < inherited.revision)?.parent ?? group;
+    return history.purges.some((purge) => purge.group === loggedBy && purge.revision === revision);
+  };
+  return retention.purges.map((purge) => ({ ...purge, isAcknowledged: isAcknowledged(purge.revision) }));
 }
 
 function overlaps(selection: Selection, { start, end }: Purge): boolean {
   return selects(selection, start) || (selection.text >= start && (end === undefined || selection.text < end));
 }
 
-function retentionComplaints(load: CoordinationLoad, group: number, model: GroupModel): string[] {
-  const { changes, retention } = model;
+function unjustifiedResets(load: CoordinationLoad, { resets, selection }: WatchLoad, models: Models): string[] {
+  return resets.flatMap((reset) => {
+    const model = models.get(reset.group) as GroupModel;
+    const overlapping = purgesOf(load, reset.group, model).filter((purge) => overlaps(selection, purge));
+    return resetComplaints(reset, model.retention.trims, overlapping);
+  });
+}
+
+/** `models` are those of the read's count of partitions, and `latest` those of the last count. */
+function readComplaints(load: CoordinationLoad, read: GroupRead, models: Models, latest: Models): string[] {
+  const { group } = read.address;
+  const model = models.get(group) as GroupModel;
+  const selected = model.changes.filter(({ key }) => selects(read.selection, key));
+  const recorded = selected.map((change) => ({ ...change, author: authorOf(change.key) }));
+  const trims = [...model.retention.trims];
   const purges = purgesOf(load, group, model);
-  const reads = load.history.reads.filter((read) => read.group === group);
-  const recorded = changes.map((change) => ({ ...change, author: authorOf(change.key) }));
-  return [
-    ...load.watchers.flatMap(({ resets, selection }) => {
-      const overlapping = purges.filter((purge) => overlaps(selection, purge));
-      return resets.flatMap((reset) =>
-        reset.group === group ? resetComplaints(reset, retention.trims, overlapping) : [],
-      );
-    }),
-    ...reads.flatMap((read) => {
-      const selected = recorded.filter(({ key }) => selects(read.selection, key));
-      return historyComplaints(read, selected, retention.trims, purges);
-    }),
-  ];
+  // An ancestor may trim or purge the changes that it stores for this group.
+  for (const { parent, revision } of model.retention.inheritances) {
+    const { retention } = latest.get(parent) as GroupModel;
+    for (const { at, mayLack } of retention.trims)
+      trims.push({ at, mayLack: Math.min(mayLack, revision), mustLack: 0 });
+    for (const purge of retention.purges)
+      purges.push({ ...purge, revision: Math.min(purge.revision, revision), isAcknowledged: false });
+  }
+  return historyComplaints(read, recorded, trims, purges);
 }
 
 /**
- * When the lease first ended in its home group or in a group where it had keys. In another group it may end earlier, if
- * that group's part of the lease was never linked.
+ * When the lease first ended in its home group or in a group where it had keys or its claim. In another group it may
+ * end earlier, if that group's part of the lease was never linked.
  */
 function firstEndOf(id: LeaseId, models: Models): LogMoment | undefined {
   const ends = [...models].flatMap(([group, { leaseEnds }]) =>
-    leaseEnds.filter(({ lease, hadKeys }) => lease === id && (hadKeys || group === homeOfLease(id))),
+    leaseEnds.filter(({ lease, wasInUse }) => lease === id && (wasInUse || group === homeOfLease(id))),
   );
   return ends.map(({ at }) => at).sort((a, b) => a.decidedMs - b.decidedMs)[0];
 }

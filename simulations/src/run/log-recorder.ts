@@ -3,17 +3,24 @@
  * decided.
  *
  * State: for each group, the decided entries so far, and the time at which a replica's log first reached each position.
- * That replicas agree on the entries is checked in agreement.ts.
+ * The log of a split's child begins with its parent's entries up to the cut. That replicas agree on the entries is
+ * checked in agreement.ts.
  */
-import type { GroupId } from '@kvorum/common';
+import type { GroupId, Layout } from '@kvorum/common';
+import { ancestorOf, countsOf, firstSplitsOf } from '@kvorum/common/internal';
 import type { DecidedEntry } from '../model/replay.ts';
 import type { ProcessId } from '../world/network.ts';
 import type { World, WorldWatcher } from '../world/world.ts';
 
+interface RecordedLog {
+  readonly reachedMs: number[];
+  readonly entries: DecidedEntry[];
+}
+
 export class LogRecorder implements WorldWatcher {
   readonly #world: World;
   /** By group. */
-  readonly #logs: { readonly reachedMs: number[]; readonly entries: DecidedEntry[] }[];
+  readonly #logs: (RecordedLog | undefined)[];
 
   /** Must be created before the cluster forms. */
   constructor(world: World) {
@@ -29,9 +36,14 @@ export class LogRecorder implements WorldWatcher {
   onTurn(process: ProcessId): void {
     const { nowMs } = this.#world;
     const node = this.#world.node(process);
-    for (const [group, { reachedMs, entries }] of this.#logs.entries()) {
+    for (let group = 0; group <= this.#world.partitions; group += 1) {
       const log = node?.group(group)?.log;
       if (log === undefined) continue;
+      if (log.configuration?.number === 1 && node?.layout !== undefined)
+        this.#logs[group] ??= this.#inherit(node.layout, group, log.configuration.startIndex);
+      const recorded = this.#logs[group];
+      if (recorded === undefined) continue;
+      const { reachedMs, entries } = recorded;
       while (reachedMs.length < log.logLength) reachedMs.push(nowMs);
       if (log.decidedIndex <= entries.length || log.compactedIndex > entries.length) continue;
       for (const { kind, payload } of log.entries(entries.length, log.decidedIndex)) {
@@ -39,5 +51,13 @@ export class LogRecorder implements WorldWatcher {
         entries.push({ payload: kind === 'command' ? payload : undefined, proposedMs, decidedMs: nowMs });
       }
     }
+  }
+
+  /** Returns undefined until the parent's entries before `startIndex` have been recorded. */
+  #inherit(layout: Layout, child: GroupId, startIndex: number): RecordedLog | undefined {
+    const counts = countsOf(layout);
+    const parent = this.#logs[ancestorOf(counts, child, firstSplitsOf(counts, child) - 1)];
+    if (parent === undefined || parent.entries.length < startIndex) return undefined;
+    return { reachedMs: parent.reachedMs.slice(0, startIndex), entries: parent.entries.slice(0, startIndex) };
   }
 }

@@ -17,6 +17,7 @@ import type { ProtocolTable, ReplicationProtocol, Traits } from '@kvorum/server/
 import { protocols as knownProtocols, UnknownProtocol } from '@kvorum/server/core';
 import { Agreement } from './agreement.ts';
 import { Configurations } from './configurations.ts';
+import { Divisions } from './divisions.ts';
 import { disorder, divergence } from './own-level.ts';
 import type { HistoryFigures } from '../checkers/index.ts';
 import {
@@ -158,11 +159,6 @@ export interface Shape {
   readonly partitions: number;
 }
 
-interface Canary {
-  readonly core: ClientCore;
-  readonly keys: readonly Uint8Array[];
-}
-
 /** Thrown to stop a run that cannot continue after a failed requirement. */
 class Abandoned extends Error {}
 
@@ -215,12 +211,13 @@ export class Run {
   readonly counts: Record<string, number> = {};
   readonly #agreement: Agreement;
   readonly #configurations: Configurations;
+  readonly #divisions: Divisions;
   readonly #mixed: boolean;
   readonly #hasSingleLeader: boolean;
   readonly #complaints: string[] = [];
   readonly #verdicts: RunVerdict[] = [];
   #load: Workload | undefined;
-  #canary: Canary | undefined;
+  #canary: ClientCore | undefined;
   #figures: HistoryFigures | undefined;
   /** The time of the first call of `heal`. */
   #healedMs: number | undefined;
@@ -267,6 +264,7 @@ export class Run {
     this.readFaults = this.traits.order === 'log' && readFaults.chance(0.4) ? readFaults : undefined;
     this.#agreement = new Agreement(this.world, this.roster);
     this.#configurations = new Configurations(this.world);
+    this.#divisions = new Divisions(this.world, this.roster);
     this.#mixed = scenario.mixed === true;
     this.#hasSingleLeader = scenario.hasSingleLeader === true;
   }
@@ -362,7 +360,7 @@ export class Run {
    */
   awaitLeadersAtHome(): void {
     if (this.traits.leader !== 'one') return;
-    const groups = Array.from({ length: this.world.options.partitions + 1 }, (_, group) => group);
+    const groups = Array.from({ length: this.world.partitions + 1 }, (_, group) => group);
     const isAtHome = (group: number): boolean => {
       const node = this.world.node(this.leaderOf(group));
       const layout = node?.layout;
@@ -408,7 +406,8 @@ export class Run {
 
   /** Requires an acknowledged write in every partition within `limitMs`. Returns the time taken, in milliseconds. */
   requireProgress(limitMs: number, when: string): number {
-    const { core, keys } = this.#openCanary();
+    const core = this.#openCanary();
+    const keys = probeKeys(this.roster.layout);
     const startMs = this.world.nowMs;
     const open = new Set(keys);
     const put = (key: Uint8Array): void => {
@@ -425,8 +424,8 @@ export class Run {
     return this.world.nowMs - startMs;
   }
 
-  /** Returns the client that probes for progress, with one key in each partition. The first call creates it. */
-  #openCanary(): Canary {
+  /** Returns the client that probes for progress. The first call creates it. */
+  #openCanary(): ClientCore {
     if (this.#canary !== undefined) return this.#canary;
     const { core, clock } = this.world.client();
     // Poll the layout as the library does for an idle client, because all nodes that it knows may be replaced.
@@ -441,13 +440,8 @@ export class Run {
     });
     this.world.runUntil(() => layout !== undefined, RECOVERY_MS_MAX);
     this.require(layout !== undefined, 'a new client did not learn the layout');
-    const keys = new Map<number, Uint8Array>();
-    for (let index = 0; layout !== undefined && keys.size < this.world.options.partitions; index += 1) {
-      const key = encodeUtf8(`probe-${index}`);
-      keys.set(groupOfKey(layout, key), key);
-    }
-    this.#canary = { core, keys: [...keys.values()] };
-    return this.#canary;
+    this.#canary = core;
+    return core;
   }
 
   /** Stops the workload, and runs the checks that every run has. */
@@ -498,6 +492,7 @@ export class Run {
     this.#judge('logs and states agree', `${compared} decided entries compared`, [
       ...complaints,
       ...this.#configurations.complaints,
+      ...this.#divisions.complaints,
       ...nothing,
     ]);
   }
@@ -682,6 +677,16 @@ export class Run {
       complaints.push(`only ${overlapping} operations under faults overlap another`);
     return complaints;
   }
+}
+
+/** One key in each partition. */
+function probeKeys(layout: Layout): Uint8Array[] {
+  const keys = new Map<number, Uint8Array>();
+  for (let index = 0; keys.size < layout.groups.length - 1; index += 1) {
+    const key = encodeUtf8(`probe-${index}`);
+    keys.set(groupOfKey(layout, key), key);
+  }
+  return [...keys.values()];
 }
 
 /** In a random mix, a kind of fault counts as broken if it is injected this often without any effect. */

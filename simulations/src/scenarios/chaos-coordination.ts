@@ -27,6 +27,7 @@ import { loseData, randomChange } from './chaos-elastic.ts';
 import { awaitFollowerRead, everyLevel, judgeLevels } from './levels.ts';
 import { setHistory } from './set-history.ts';
 import { randomLeaders } from './single-leader.ts';
+import type { Splits } from './splits.ts';
 
 const RECOVERY_MS_MAX = 5000;
 /** Every waiting contender gets its lock within this time. */
@@ -80,7 +81,12 @@ export const chaosSingleLeader: Scenario = {
   run: (run) => coordinate(run, true, { changesLeaders: true }),
 };
 
-function coordinate(run: Run, spansGroups: boolean, { changesLeaders = false } = {}): void {
+interface Variant {
+  readonly changesLeaders?: boolean;
+  readonly splits?: Splits;
+}
+
+export function coordinate(run: Run, spansGroups: boolean, { changesLeaders = false, splits }: Variant = {}): void {
   const { world, random } = run;
   const logs = new LogRecorder(world);
   driftClocks(run);
@@ -88,11 +94,11 @@ function coordinate(run: Run, spansGroups: boolean, { changesLeaders = false } =
   run.startLoad({ clients: 2, pauseMs: [0, 1000] });
   const load = new CoordinationLoad(world, spansGroups, (name, by) => run.count(name, by));
   const levels = spansGroups ? new LevelLoad(world, transactionsAtLevels) : undefined;
-  const inflictSome = faultsOf(run, load);
+  const inflictSome = faultsOf(run, load, splits);
 
   const calm: CalmPeriod[] = [];
   const endMs = world.nowMs + run.durationMs;
-  while (world.nowMs < endMs || haveAllMissed(run)) {
+  while (world.nowMs < endMs || haveAllMissed(run) || splits?.isPending === true) {
     const fromMs = world.nowMs;
     world.runFor(random.int(200, spansGroups ? 1000 : 2500));
     calm.push({ fromMs, toMs: world.nowMs });
@@ -103,10 +109,12 @@ function coordinate(run: Run, spansGroups: boolean, { changesLeaders = false } =
       inflictSome();
     }
     run.nemesis.heal();
+    splits?.awaitEnd();
     run.requireProgress(RECOVERY_MS_MAX, 'between faults');
   }
 
   run.heal();
+  splits?.complete();
   const fromMs = world.nowMs;
   // A run has only a few dozen reads at levels, and the leaders may have served them all.
   if (levels !== undefined) awaitFollowerRead(run, levels);
@@ -135,13 +143,15 @@ function haveAllMissed({ nemesis }: Run): boolean {
 }
 
 /** Returns a function that inflicts a few faults of this seed's mix, and lets them act. */
-function faultsOf(run: Run, load: CoordinationLoad): () => void {
+function faultsOf(run: Run, load: CoordinationLoad, splits: Splits | undefined): () => void {
   const { world, random, nemesis } = run;
   const strikes = [...constantStrikes, ...passingStrikes.filter(() => random.chance(0.4))];
   const moves = run.protocol === METADATA_PROTOCOL && (world.options.spares ?? 0) > 0;
   const mover = random.pick(world.processes);
   let victim = random.pick(run.roster.members);
+  const fault = (): void => inflict(run, random.pick(strikes), victim, mover, load.applications);
   return () => {
+    splits?.strike(fault, () => load.burst(random.int(1, 4)));
     if (moves && random.chance(0.6)) run.operator.request(randomChange(run, [3, 5]));
     for (let faults = random.int(1, 3); faults > 0; faults -= 1) {
       world.runFor(random.int(0, random.pick([20, 200, 600])));
@@ -152,7 +162,7 @@ function faultsOf(run: Run, load: CoordinationLoad): () => void {
       const holder = load.lock.holdings.at(-1)?.app;
       if (holder !== undefined && random.chance(0.15)) nemesis.pauseClient(holder.process, random.int(1000, 4000));
       else if (moves && random.chance(0.1)) victim = loseData(run, victim);
-      else inflict(run, random.pick(strikes), victim, mover, load.applications);
+      else fault();
     }
     world.runFor(random.int(200, 2000));
     if (random.chance(0.5)) endSomeFaults(run);

@@ -17,6 +17,7 @@ import {
   awaitLayout,
   awaitSettled,
   begin,
+  complete,
   COMPLETE_MS_MAX,
   DEAD_AFTER_MS,
   drain,
@@ -36,6 +37,7 @@ import {
 import { awaitFollowerRead, everyLevel, judgeLevels } from './levels.ts';
 import { awaitLearnt, cutOneLink, leaveAndReturn } from './outages.ts';
 import { QuotaLoad } from './quota-load.ts';
+import type { Splits } from './splits.ts';
 
 const PROCESSES = 6;
 /** The replication factor at the end of a run. */
@@ -57,17 +59,22 @@ export const chaosElastic: Scenario = {
     const zones = random.chance(0.5) ? random.int(2, 3) : undefined;
     return { nodes, spares: PROCESSES - nodes, zones, replication: REPLICATION, partitions: random.int(1, 4) };
   },
-  run: (run) => runChaos(run),
+  run: (run) => changeAtRandom(run),
 };
 
 export const chaosQuotas: Scenario = {
   ...chaosElastic,
   name: 'chaos-quotas',
   summary: 'greedy writers keep two nested quotas full, amid the changes and faults of chaos-elastic',
-  run: (run) => runChaos(run, () => new QuotaLoad(run)),
+  run: (run) => changeAtRandom(run, { startFurtherLoad: () => new QuotaLoad(run) }),
 };
 
-function runChaos(run: Run, startFurtherLoad?: () => { finish(): void }): void {
+interface Variant {
+  readonly startFurtherLoad?: () => { finish(): void };
+  readonly splits?: Splits;
+}
+
+export function changeAtRandom(run: Run, { startFurtherLoad, splits }: Variant = {}): void {
   const { world, random } = run;
   driftClocks(run);
   run.form();
@@ -84,7 +91,11 @@ function runChaos(run: Run, startFurtherLoad?: () => { finish(): void }): void {
 
   let victim = random.pick(run.roster.members);
   const endMs = world.nowMs + run.durationMs;
-  while (world.nowMs < endMs) {
+  const loseSome = (): void => {
+    if (losesData) victim = loseData(run, victim);
+  };
+  while (world.nowMs < endMs || splits?.isPending === true) {
+    splits?.strike(loseSome);
     run.operator.request(randomChange(run, factors));
     // A move takes a few heartbeat rounds, so short delays aim the faults at its steps.
     for (let faults = random.int(1, 3); faults > 0; faults -= 1) {
@@ -103,6 +114,10 @@ function runChaos(run: Run, startFurtherLoad?: () => { finish(): void }): void {
 
   run.heal();
   restore(run);
+  if (splits !== undefined) {
+    splits.complete();
+    complete(run, { type: 'rebalance' });
+  }
   // Faults may have kept the first burst from being answered, so send another.
   run.load.burst(BURST_OPERATIONS);
   if (levels !== undefined) {

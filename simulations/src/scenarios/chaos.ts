@@ -11,6 +11,7 @@ import type { FaultKind } from '../faults/nemesis.ts';
 import { changeKinds, faultKinds } from '../faults/nemesis.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import { hasLearnt, LEARNT_MS_MAX } from './crashes.ts';
+import type { Splits } from './splits.ts';
 import type { Workload, WorkloadOptions } from '../workload/workload.ts';
 import { defaultWorkload } from '../workload/workload.ts';
 import { calmNetwork } from '../world/network.ts';
@@ -96,46 +97,51 @@ export const chaosLearners: Scenario = {
   mixed: true,
   unsuited: ({ hasLearners }) =>
     hasLearners === true ? undefined : 'its members cannot catch up with what they have forgotten',
-  run(run) {
-    const { world, nemesis, random } = run;
-    run.form();
-    run.startLoad({ pauseMs: [0, random.pick([100, 1000])] });
-    const endMs = world.nowMs + run.durationMs;
-    while (world.nowMs < endMs) {
-      const leader = run.leaderOf(random.int(1, world.options.partitions));
-      const others = world.processes.filter((process) => process !== leader);
-      const [victim, witness] = random.shuffle(others) as [number, number];
-      const disk = world.disk(victim);
-      const copy = disk.copy(false);
-      const copied = disk.commitCount;
-      // In most rounds, only the leader and the victim get the next writes.
-      const isAlone = random.chance(0.7);
-      if (isAlone) nemesis.cut(leader, witness);
-      run.load.burst(BURST_OPERATIONS);
-      // The witness must learn that the victim has made further commits. Otherwise no node could detect their loss.
-      const heardMs = 2 * run.longestRoundMs;
-      const hasWritten = world.runUntil(() => disk.commitCount > copied, heardMs);
-      world.runFor(heardMs + random.int(0, 800));
-      if (hasWritten && random.chance(0.5)) nemesis.putBack(victim, copy);
-      else nemesis.repair(victim);
-      if (isAlone) nemesis.crash(leader);
-      world.runFor(SILENCE_MS);
-      world.start(victim);
-      for (let faults = random.int(0, 3); faults > 0; faults -= 1) {
-        world.runFor(random.int(0, 600));
-        inflict(run, random.pick(passingStrikes), victim, victim);
-      }
-      world.runFor(random.int(0, 1000));
-      // Every node must have caught up before the next one loses data.
-      run.heal();
-      run.expect(
-        world.runUntil(() => world.processes.every((process) => hasLearnt(run, process)), LEARNT_MS_MAX),
-        'a node never catches up with what it has forgotten',
-      );
-    }
-    run.finish({ okShareMin: 0.2, faultyShareMin: 0.02 });
-  },
+  run: (run) => loseAndLearn(run),
 };
+
+export function loseAndLearn(run: Run, splits?: Splits): void {
+  const { world, nemesis, random } = run;
+  run.form();
+  run.startLoad({ pauseMs: [0, random.pick([100, 1000])] });
+  const endMs = world.nowMs + run.durationMs;
+  while (world.nowMs < endMs || splits?.isPending === true) {
+    const leader = run.leaderOf(random.int(1, world.partitions));
+    const others = world.processes.filter((process) => process !== leader);
+    const [victim, witness] = random.shuffle(others) as [number, number];
+    const disk = world.disk(victim);
+    const copy = disk.copy(false);
+    const copied = disk.commitCount;
+    splits?.strike(() => undefined);
+    if (splits !== undefined) run.heal();
+    // In most rounds, only the leader and the victim get the next writes.
+    const isAlone = random.chance(0.7);
+    if (isAlone) nemesis.cut(leader, witness);
+    run.load.burst(BURST_OPERATIONS);
+    // The witness must learn that the victim has made further commits. Otherwise no node could detect their loss.
+    const heardMs = 2 * run.longestRoundMs;
+    const hasWritten = world.runUntil(() => disk.commitCount > copied, heardMs);
+    world.runFor(heardMs + random.int(0, 800));
+    if (hasWritten && random.chance(0.5)) nemesis.putBack(victim, copy);
+    else nemesis.repair(victim);
+    if (isAlone) nemesis.crash(leader);
+    world.runFor(SILENCE_MS);
+    world.start(victim);
+    for (let faults = random.int(0, 3); faults > 0; faults -= 1) {
+      world.runFor(random.int(0, 600));
+      inflict(run, random.pick(passingStrikes), victim, victim);
+    }
+    world.runFor(random.int(0, 1000));
+    // Every node must have caught up before the next one loses data.
+    run.heal();
+    run.expect(
+      world.runUntil(() => world.processes.every((process) => hasLearnt(run, process)), LEARNT_MS_MAX),
+      'a node never catches up with what it has forgotten',
+    );
+  }
+  splits?.complete();
+  run.finish({ okShareMin: 0.2, faultyShareMin: 0.02 });
+}
 
 export function shrunkLimits(random: RandomStream): Partial<Limits> {
   const small = <T>(value: T): T | undefined => (random.chance(0.5) ? value : undefined);

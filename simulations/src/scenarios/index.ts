@@ -4,6 +4,7 @@ import { busyMachine, distantNodes, formation, littleUnflushed, manyNodes, stead
 import { chaos, chaosLearners } from './chaos.ts';
 import { chaosCoordination, chaosSingleLeader, chaosTransactions } from './chaos-coordination.ts';
 import { chaosElastic, chaosQuotas } from './chaos-elastic.ts';
+import { chaosSplits } from './chaos-splits.ts';
 import { coincidences } from './coincidences.ts';
 import { contention } from './contention.ts';
 import { largeTransactions } from './large-transactions.ts';
@@ -21,6 +22,7 @@ import {
   snapshotCatchUp,
   stalledDisk,
 } from './crashes.ts';
+import { disturbedSplits } from './disturbed-splits.ts';
 import { downtime } from './downtime.ts';
 import { elasticity } from './elasticity.ts';
 import { fullQuotas } from './full-quotas.ts';
@@ -104,6 +106,8 @@ export const scenarios: readonly Scenario[] = [
   chaosCoordination,
   chaosTransactions,
   chaosSingleLeader,
+  ...chaosSplits,
+  ...disturbedSplits,
   contention,
   largeTransactions,
   slowBarriers,

@@ -2,7 +2,7 @@
  * Reads at every consistency level, at any member, amid faults. Each read must satisfy its level, and followers must
  * serve some reads.
  */
-import { encodeUtf8 } from '@kvorum/common';
+import { encodeUtf8, groupOfKey } from '@kvorum/common';
 import type { Freshness } from '@kvorum/client/core';
 import { defaultClientTimings } from '@kvorum/client/core';
 import type { LevelFigures } from '../checkers/index.ts';
@@ -117,7 +117,9 @@ export function judgeLevels(run: Run, load: LevelLoad): LevelFigures {
   load.stop();
   const ended = run.world.runUntil(() => load.idle, IDLE_MS_MAX);
   run.expect(ended, 'reads at some level were still open 5 s after the last');
-  const figures = checkLevels(load.calls);
+  // Keys that share a group after the last split have always shared one.
+  const calls = load.calls.map((call) => ({ ...call, group: groupOfKey(run.roster.layout, encodeUtf8(call.key)) }));
+  const figures = checkLevels(calls);
   const { complaints, stale, wentBack } = figures;
   for (const complaint of complaints) run.expect(false, complaint);
   run.count('reads at levels', load.calls.filter(({ kind }) => kind === 'read').length);

@@ -104,7 +104,7 @@ export class QuotaLoad {
       const limit = keysMax ?? bytesMax / KEY_BYTES;
       const keys = [...this.#live].filter((name) => name.startsWith(prefix)).length;
       run.longest('keys beyond a quota', keys - limit);
-      const bound = ALLOWED_SHARE * limit + KEYS_PER_REQUEST_MAX * run.world.options.partitions;
+      const bound = ALLOWED_SHARE * limit + KEYS_PER_REQUEST_MAX * run.world.partitions;
       run.require(keys <= bound, `the quota of ${prefix} has ${keys} keys, and its bound is ${bound}`);
     }
   }
@@ -112,7 +112,7 @@ export class QuotaLoad {
   #replicas() {
     const { world } = this.#run;
     const { start: key, end } = keysWith(encodeUtf8('q/'));
-    const groups = Array.from({ length: world.options.partitions }, (_, place) => place + 1);
+    const groups = Array.from({ length: world.partitions }, (_, place) => place + 1);
     const states = world.up.flatMap((process) =>
       groups.flatMap((group) => world.node(process)?.group(group)?.applied ?? []),
     );

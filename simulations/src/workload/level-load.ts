@@ -2,9 +2,10 @@
  * Clients that write a few keys and read them at every consistency level, next to the usual load. Each is a process of
  * its own, and so has a session of its own.
  */
-import type { Page, PageEntry, Query, ScanQuery, TransactionOperation } from '@kvorum/common';
+import type { Layout, Page, PageEntry, Query, ScanQuery, TransactionOperation } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, groupOfKey, NO_EXPIRY } from '@kvorum/common';
 import type { Freshness, Operation, OperationResult } from '@kvorum/client/core';
+import { addressOfKey } from '@kvorum/client/core/internal';
 import type { LevelRead, LevelWrite } from '../checkers/index.ts';
 import type { SimulatedClient } from '../world/clients.ts';
 import type { RandomStream } from '../world/random-stream.ts';
@@ -161,16 +162,19 @@ export class LevelLoad {
     const promised = asked === 'linearizable:any' ? 'linearizable' : asked;
     const fallback = this.#random.pick(FALLBACKS);
     const { pages } = this.#options;
-    const query: Query = pages !== undefined && this.#random.chance(pages) ? this.#scan(key) : { type: 'get', key };
-    const group = groupOf(client, key);
+    const { layout } = client.core;
+    const isScan = pages !== undefined && this.#random.chance(pages);
+    const query: Query = isScan ? this.#scan(key) : { type: 'get', key };
+    const address = isScan && layout !== undefined ? addressOfKey(layout, key) : undefined;
     const invokedMs = this.#nowMs;
     const done = (outcome: OperationResult | Error): void => {
       if (!(outcome instanceof Error) && (outcome.type === 'value' || outcome.type === 'page')) {
+        const group = groupOf(client, key);
         const { node, revision, ageMs: toldAgeMs } = outcome.served;
         const level = outcome.fellBack === 'weaker' ? 'eventual' : promised;
         if (![0, node].includes(client.core.leaderOf(group))) this.byFollowers += 1;
         const call = { kind: 'read', client: id, group, level, ageMsMax, toldAgeMs, invokedMs, revision } as const;
-        const keys = outcome.type === 'value' ? [keyText] : this.#keysOn(outcome, query as ScanQuery, client, group);
+        const keys = outcome.type === 'value' ? [keyText] : this.#keysOn(outcome, query as ScanQuery, layout);
         for (const each of keys) {
           const found = foundIn(outcome, each);
           const value = found?.value && decodeUtf8(found.value);
@@ -183,11 +187,12 @@ export class LevelLoad {
       }
       next();
     };
-    client.core.submit(query, TIMEOUT_MS, done, freshness && { ...freshness, fallback }, { group, splits: 0 });
+    client.core.submit(query, TIMEOUT_MS, done, freshness && { ...freshness, fallback }, address);
   }
 
   /** Exports the key's whole group, and records a read of each key in that group. */
   #export(client: SimulatedClient, id: number, keyText: string, next: () => void): void {
+    const { layout } = client.core;
     const group = groupOf(client, encodeUtf8(keyText));
     const invokedMs = this.#nowMs;
     const found = new Map<string, PageEntry>();
@@ -210,7 +215,7 @@ export class LevelLoad {
           const { revision, node } = answer.body.served;
           if (node !== client.core.leaderOf(group)) this.byFollowers += 1;
           const returnedMs = this.#nowMs;
-          for (const key of this.#names.filter((name) => groupOf(client, encodeUtf8(name)) === group)) {
+          for (const key of this.#neighboursOf(encodeUtf8(keyText), layout)) {
             const { version = 0, value } = found.get(key) ?? {};
             const call = { kind: 'read', client: id, group, level: 'linearizable', ageMsMax: 0, invokedMs } as const;
             this.calls.push({
@@ -249,12 +254,16 @@ export class LevelLoad {
   }
 
   /** The keys in a page's range. The page counts as a read of each of them, including the absent ones. */
-  #keysOn({ next }: Page, { key, reverse }: ScanQuery, client: SimulatedClient, group: number): string[] {
+  #keysOn({ next }: Page, { key, reverse }: ScanQuery, layout: Layout | undefined): string[] {
     const start = decodeUtf8(reverse && next !== undefined ? next : key);
     const end = reverse || next === undefined ? undefined : decodeUtf8(next);
-    return this.#names.filter(
-      (name) => name >= start && (end === undefined || name < end) && groupOf(client, encodeUtf8(name)) === group,
-    );
+    return this.#neighboursOf(key, layout).filter((name) => name >= start && (end === undefined || name < end));
+  }
+
+  /** The keys that share a group with this one. `layout` is the one that routed the request, if the client had one. */
+  #neighboursOf(key: Uint8Array, layout: Layout | undefined): string[] {
+    if (layout === undefined) return [decodeUtf8(key)];
+    return this.#names.filter((name) => groupOfKey(layout, encodeUtf8(name)) === groupOfKey(layout, key));
   }
 
   /** The names of all keys. */

@@ -32,7 +32,15 @@ import {
   storedApplied,
   unseal,
 } from '@kvorum/server/core';
-import { decodeLog, isTallies, lookUpSealed, MemoryShadows } from '@kvorum/server/core/internal';
+import {
+  decodeLog,
+  isTallies,
+  lookUpSealed,
+  MemoryShadows,
+  storedCounts,
+  writeAll,
+} from '@kvorum/server/core/internal';
+import type { StoredState } from '../checkers/index.ts';
 import type { RandomStream } from './random-stream.ts';
 import type { Reader, ReadFault } from './slow-reads.ts';
 import { SlowReads } from './slow-reads.ts';
@@ -56,6 +64,17 @@ interface GroupLog {
   segments: Map<number, Uint8Array>;
   /** The position at which the last segment starts. */
   end: number;
+}
+
+/** The commit of a cut. The states have one character per byte. */
+export interface StoredCut {
+  readonly parent: GroupId;
+  readonly counts: readonly number[];
+  /** The parent's former state, with every record that this commit gives to any heir. */
+  readonly whole: StoredState;
+  readonly heirs: ReadonlyMap<GroupId, StoredState>;
+  /** The children of which the disk had a state already. */
+  readonly overwritten: readonly GroupId[];
 }
 
 /** Runs `done` later, unless the process is gone by then. */
@@ -198,6 +217,8 @@ export class Disk {
   tearsOnce = false;
   /** Whether a crash persists the commit in flight. Undefined means at random. */
   keepsUnderWay: boolean | undefined;
+  /** Called at the commit of each cut, unless the disk is damaged. */
+  onCut: ((cut: StoredCut) => void) | undefined;
   #damaged = false;
   #queues: CommitQueue[] = [];
 
@@ -226,6 +247,14 @@ export class Disk {
     const states = [this.#states.get(group), ...this.#shadows.statesOf(group).values()];
     const values = states.flatMap((state) => [...(state?.values() ?? [])]);
     return values.map((value) => Array.from(value, (byte) => String.fromCharCode(byte)).join('')).join('');
+  }
+
+  storedState(group: GroupId): StoredState {
+    return asText(this.#states.get(group));
+  }
+
+  hasShadows(group: GroupId): boolean {
+    return this.#shadows.noteOf(group) !== undefined;
   }
 
   /** The hash of a group's applied state. Equal states have equal hashes. */
@@ -467,8 +496,11 @@ export class Disk {
       shadowNote: (group) => this.#shadows.noteOf(group),
       install: (group) => this.#install(group, queue),
       commit: (mutations, done) => {
+        // A crash right after the write finds the commit still in flight, and shadows cannot be promoted twice.
+        let isWritten = false;
         const write = (torn: boolean): void => {
-          if (this.forgetsCommits) return;
+          if (this.forgetsCommits || isWritten) return;
+          isWritten = true;
           for (const [place, mutation] of mutations.entries()) {
             this.#applyState(mutation, torn && place === mutations.length - 1);
           }
@@ -571,7 +603,24 @@ export class Disk {
     }
     const written = state.get(last);
     if (torn && written !== undefined) state.set(last, this.#tear(written));
-    for (const [heir, shadow] of this.#shadows.change(mutation.group, mutation.shadows)) this.#states.set(heir, shadow);
+    const heirs = new Map(this.#shadows.change(mutation.group, mutation.shadows));
+    if (heirs.size > 0 && !this.#damaged) this.onCut?.(this.#describeCut(mutation, heirs));
+    for (const [heir, shadow] of heirs) this.#states.set(heir, shadow);
+  }
+
+  #describeCut({ group: parent, shadows }: StateMutation, heirs: ReadonlyMap<GroupId, State>): StoredCut {
+    const whole = new Map(this.#states.get(parent));
+    for (const records of shadows?.records.values() ?? []) writeAll(whole, records);
+    const state = heirs.get(parent) ?? new Map<string, Uint8Array>();
+    const get = (_: GroupId, key: Uint8Array): Uint8Array | undefined => state.get(bytesToMapKey(key));
+    const snapshot = (): Snapshot => new Snapshot(state, () => undefined);
+    return {
+      parent,
+      counts: storedCounts({ group: parent, storage: { get, snapshot } }) ?? [],
+      whole: asText(whole),
+      heirs: new Map([...heirs].map(([heir, state]) => [heir, asText(state)])),
+      overwritten: [...heirs.keys()].filter((heir) => heir !== parent && (this.#states.get(heir)?.size ?? 0) > 0),
+    };
   }
 
   #install(group: GroupId, queue: CommitQueue): StateInstall {
@@ -603,6 +652,10 @@ export class Disk {
   #tear(record: Uint8Array): Uint8Array {
     return record.slice(0, this.#random.int(0, record.length - 1));
   }
+}
+
+function asText(state: State = new Map()): StoredState {
+  return new Map([...state].map(([name, value]) => [name, bytesToMapKey(value)]));
 }
 
 function nameOfCommit(mutations: readonly StateMutation[]): string {

@@ -32,6 +32,7 @@ export interface WorldOptions {
   readonly zones?: number | undefined;
   /** The host of each process. Default: each process has a host of its own. */
   readonly hosts?: readonly string[] | undefined;
+  /** The number of partitions at bootstrap. */
   readonly partitions: number;
   readonly replication: number;
   /**
@@ -145,10 +146,12 @@ export class World {
   #watchers: readonly WorldWatcher[] = [];
   onPoint: PointWatcher | undefined;
   readonly #settings: Settings;
+  #partitions: number;
 
   constructor(options: WorldOptions) {
     const { seed } = options;
     this.options = options;
+    this.#partitions = options.partitions;
     this.#settings = options.settings ?? defaultSettings;
     this.schedule = new Schedule(seed);
     this.random = new RandomSource(seed);
@@ -178,6 +181,11 @@ export class World {
 
   get nowMs(): number {
     return this.schedule.nowUs / 1000;
+  }
+
+  /** The highest number of partitions in any layout that a node has served. */
+  get partitions(): number {
+    return this.#partitions;
   }
 
   /** Processes whose node is up. */
@@ -640,6 +648,8 @@ export class World {
   }
 
   #onTurn(process: ProcessId): void {
+    const layout = this.node(process)?.layout;
+    if (layout?.formerCounts !== undefined) this.#partitions = Math.max(this.#partitions, layout.groups.length - 1);
     this.onPoint?.(process, 'turn: ended');
     for (const watcher of this.#watchersOf(process)) watcher.onTurn?.(process);
   }

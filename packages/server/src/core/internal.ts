@@ -3,6 +3,7 @@ export { STALE_ROUNDS } from './replication/admission/intent-waits.ts';
 export type { Silence } from './messages/peer-protocol.ts';
 export { SYNC_WINDOW_MS } from './cluster/peers/sync-times.ts';
 export { isReadOnDemand, isTallies } from './state/side-records.ts';
+export { storedCounts } from './state/stored-counts.ts';
 export { COLD } from './storage/cold-read.ts';
 export type { DiskSpace, Prefetch } from './storage/storage-ports.ts';
 export { lookUpSealed } from './storage/look-up.ts';

@@ -2,11 +2,12 @@
  * One incarnation of a client process that uses the coordination features, with the production engines. All its timers
  * run on the process's clock, so a pause delays them and a crash ends them.
  */
-import type { AtomicCommand, GroupId, KvorumError, Versioned } from '@kvorum/common';
+import type { AtomicCommand, KvorumError, Versioned } from '@kvorum/common';
 import { decodeUtf8 } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import type { ClientCore, Operation, OperationResult } from '@kvorum/client/core';
 import { LeaseEngine } from '@kvorum/client/core';
-import { Requests } from '@kvorum/client/core/internal';
+import { addressesOf, Requests } from '@kvorum/client/core/internal';
 import type { TransactionRead } from '../../checkers/index.ts';
 import type { SimulatedClient } from '../../world/clients.ts';
 import type { ProcessId } from '../../world/network.ts';
@@ -59,9 +60,11 @@ export class Application {
     return processName(this.process);
   }
 
-  /** The groups that hold keys. */
-  get groups(): GroupId[] {
-    return Array.from({ length: this.host.world.options.partitions }, (_, place) => place + 1);
+  /** The groups that hold keys, as far as the client knows. */
+  get groups(): GroupAddress[] {
+    const { layout } = this.core;
+    if (layout !== undefined) return addressesOf(layout);
+    return Array.from({ length: this.host.world.options.partitions }, (_, place) => ({ group: place + 1, splits: 0 }));
   }
 
   get isIdle(): boolean {
@@ -99,8 +102,8 @@ export class Application {
     });
   }
 
-  submit(operation: Operation, done: (reply: Reply) => void, group?: GroupId): void {
-    this.core.submit(operation, this.host.timeoutMs, done, undefined, group ? { group, splits: 0 } : undefined);
+  submit(operation: Operation, done: (reply: Reply) => void, address?: GroupAddress): void {
+    this.core.submit(operation, this.host.timeoutMs, done, undefined, address);
   }
 }
 

@@ -95,7 +95,8 @@ export class ExpiryLoad implements Program {
         this.sightings.push({ countdown, by: operation.type, invokedMs, returnedMs: world.nowMs, isPresent });
       done();
     };
-    app.submit(operation, onReply, ['scan', 'lease-link'].includes(operation.type) ? subject.group : undefined);
+    const address = { group: subject.group, splits: 0 };
+    app.submit(operation, onReply, ['scan', 'lease-link'].includes(operation.type) ? address : undefined);
   }
 }
 

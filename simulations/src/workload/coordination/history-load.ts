@@ -8,8 +8,14 @@
  */
 import type { GroupId, Version } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, keysWith, NO_KEY } from '@kvorum/common';
-import type { HistoryPosition, HistorySetCommand, PastChange as EncodedChange } from '@kvorum/common/internal';
+import type {
+  GroupAddress,
+  HistoryPosition,
+  HistorySetCommand,
+  PastChange as EncodedChange,
+} from '@kvorum/common/internal';
 import { HISTORY_AGE_MS_DEFAULT, HISTORY_BYTES_DEFAULT } from '@kvorum/common/internal';
+import { GroupSplitError } from '@kvorum/client/core/internal';
 import type { HistoryRead, PastChange } from '../../checkers/index.ts';
 import type { RandomStream } from '../../world/random-stream.ts';
 import type { Application, Reply } from './application.ts';
@@ -34,8 +40,8 @@ export const noChange: HistorySetCommand = {
   prefixes: undefined,
 };
 
-interface GroupRead extends HistoryRead {
-  readonly group: GroupId;
+export interface GroupRead extends HistoryRead {
+  readonly address: GroupAddress;
   readonly selection: Selection;
 }
 
@@ -55,8 +61,9 @@ export class HistoryLoad implements Program {
 
   run(app: Application): void {
     const { random } = app.host;
-    const configure = (group: GroupId, done: () => void): void => app.submit(randomSetting(random), done, group);
-    if (this.#changeRate > 0) for (const group of app.groups) configure(group, () => undefined);
+    const configure = (address: GroupAddress, done: () => void): void =>
+      app.submit(randomSetting(random), done, address);
+    if (this.#changeRate > 0) for (const address of app.groups) configure(address, () => undefined);
     for (let readers = 0; readers < 2; readers += 1) app.repeat((done) => this.#read(app, done));
     app.repeat((done) => (random.chance(this.#changeRate) ? configure(random.pick(app.groups), done) : done()));
     if (this.#purgesKeys) {
@@ -76,7 +83,7 @@ export class HistoryLoad implements Program {
   /** Purges a random key or prefix. A read follows at once, so that it may precede the sweep. */
   #purge(app: Application, done: () => void): void {
     const { random } = app.host;
-    const group = random.pick(app.groups);
+    const address = random.pick(app.groups);
     const selection = random.pick<Selection>([
       { type: 'key', text: random.pick(SECRET_KEYS) },
       { type: 'prefix', text: SECRETS },
@@ -84,27 +91,28 @@ export class HistoryLoad implements Program {
     ]);
     const onReply = (reply: Reply): void => {
       if (reply instanceof Error || reply.type !== 'result' || reply.result.type !== 'written') return done();
-      this.purges.push({ group, revision: reply.result.version });
+      this.purges.push({ group: address.group, revision: reply.result.version });
       app.host.count('ranges purged');
-      this.#read(app, done, group);
+      this.#read(app, done, address);
     };
-    app.submit({ type: 'purge', ...rangeOf(selection) }, onReply, group);
+    app.submit({ type: 'purge', ...rangeOf(selection) }, onReply, address);
   }
 
   /** Reads the history page by page. A failed page is requested again, so the read can continue at another member. */
-  #read(app: Application, done: () => void, inGroup?: GroupId): void {
+  #read(app: Application, done: () => void, at?: GroupAddress): void {
     const { random, world } = app.host;
     const earlier = this.reads.length > 0 && random.chance(0.6) ? random.pick(this.reads) : undefined;
     const known = earlier !== undefined && earlier.changes.length > 0 ? random.pick(earlier.changes) : undefined;
-    const group = inGroup ?? earlier?.group ?? random.pick(app.groups);
+    const { groups } = app;
+    const address = at ?? groups.find(({ group }) => group === earlier?.address.group) ?? random.pick(groups);
     const selection: Selection =
       known && random.chance(0.7) ? { type: 'key', text: known.key } : { type: 'prefix', text: random.pick(PREFIXES) };
     const version = known && random.chance(0.4) ? (known.previous?.version ?? known.revision) : undefined;
     const sinceWallMs = known && random.chance(0.3) ? known.wallMs : 0;
     const changesMax = random.pick([1, 3, 20, 1000]);
     const query = { type: 'history', ...rangeOf(selection), sinceWallMs, version, changesMax } as const;
-    const name = `${nameOf(selection)} in group ${group}`;
-    const read = { name, group, selection, sinceWallMs, version, startMs: world.nowMs, changes: [] as PastChange[] };
+    const name = `${nameOf(selection)} in group ${address.group}`;
+    const read = { name, address, selection, sinceWallMs, version, startMs: world.nowMs, changes: [] as PastChange[] };
 
     const finish = (isComplete: boolean): void => {
       this.reads.push({ ...read, endMs: world.nowMs, isComplete });
@@ -114,25 +122,29 @@ export class HistoryLoad implements Program {
       if (isComplete) app.host.count(version === undefined ? 'histories read' : 'histories read by version');
       done();
     };
-    const ask = (before: HistoryPosition | undefined, requestsLeft: number): void => {
+    const ask = (group: GroupId, before: HistoryPosition | undefined, requestsLeft: number): void => {
       if (requestsLeft === 0) return finish(false);
-      const proceed = (from: HistoryPosition | undefined): void =>
-        app.after(random.int(0, 50), () => ask(from, requestsLeft - 1));
+      const proceed = (from: HistoryPosition | undefined, inGroup = group): void =>
+        app.after(random.int(0, 50), () => ask(inGroup, from, requestsLeft - 1));
       app.submit(
-        { ...query, before },
+        { ...query, before, heir: group === address.group ? undefined : address.group },
         (reply) => {
           if (reply instanceof Error && ['timeout', 'unavailable'].includes(reply.code)) return proceed(before);
+          if (reply instanceof GroupSplitError) return finish(false);
           if (reply instanceof Error || reply.type !== 'history') {
             app.host.complain(`history ${name}: answered with ${reply instanceof Error ? reply.code : reply.type}`);
             return finish(false);
           }
           read.changes.push(...reply.changes.map(decoded));
-          return reply.next === undefined ? finish(true) : proceed(reply.next);
+          if (reply.next !== undefined) return proceed(reply.next);
+          if (reply.inherited === undefined) return finish(true);
+          app.host.count('histories continued at a parent');
+          proceed({ segment: reply.inherited.firstSegment, offset: 0 }, reply.inherited.parent);
         },
-        group,
+        { ...address, group },
       );
     };
-    ask(undefined, REQUESTS_PER_READ_MAX);
+    ask(address.group, undefined, REQUESTS_PER_READ_MAX);
   }
 }
 

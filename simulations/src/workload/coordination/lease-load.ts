@@ -4,10 +4,10 @@
  *
  * State: every lease that a client has held.
  */
-import type { TransactionOperation } from '@kvorum/common';
-import { encodeUtf8, groupOfKey } from '@kvorum/common';
-import { splitsOf } from '@kvorum/common/internal';
+import type { AtomicCommand, TransactionOperation } from '@kvorum/common';
+import { encodeUtf8 } from '@kvorum/common';
 import type { KeptLease } from '@kvorum/client/core';
+import { addressOfKey } from '@kvorum/client/core/internal';
 import type { Application } from './application.ts';
 import { atomic } from './application.ts';
 import type { Program } from './applications.ts';
@@ -48,9 +48,10 @@ function putKeys(app: Application, lease: KeptLease, count: number, done: () => 
   const next = (): void => app.after(host.random.int(0, 500), () => putKeys(app, lease, count - 1, done));
   const first = host.random.int(1, KEYS);
   const keys = (host.spansGroups ? [first, (first % KEYS) + 1] : [first]).map((place) => encodeUtf8(`lease/${place}`));
+  const command = (): AtomicCommand => atomic([], keys.map(putOf));
   const attach = ([key, ...rest]: readonly Uint8Array[]): void => {
-    if (key === undefined) return app.submit(atomic([], keys.map(putOf)), next);
-    app.leases.attach(lease.id, { group: groupOfKey(layout, key), splits: splitsOf(layout) })(host.timeoutMs, (error) =>
+    if (key === undefined) return app.submit(command(), next, addressOfKey(layout, keys[0] as Uint8Array));
+    app.leases.attach(lease.id, addressOfKey(layout, key))(host.timeoutMs, (error) =>
       error instanceof Error ? next() : attach(rest),
     );
   };

@@ -26,6 +26,11 @@ export function selects({ type, text }: Selection, key: string): boolean {
   return type === 'key' ? key === text : key.startsWith(text);
 }
 
+/** A change, and the group that sent it. */
+interface ReceivedChange extends KeyChange {
+  readonly group: GroupId;
+}
+
 const REOPEN_RATE = 0.03;
 const STALL_RATE = 0.02;
 const STALL_MS_MAX = 4000;
@@ -34,10 +39,11 @@ export class WatchLoad implements Program {
   readonly selection: Selection;
   readonly resets: (WatchReset & { readonly group: GroupId })[] = [];
   readonly #start: 'now' | 'state';
-  readonly #steps: { readonly group: GroupId; readonly step: KeyChange | WatchedState }[] = [];
+  /** An array is a state of all groups. */
+  readonly #steps: (ReceivedChange | ReceivedChange[])[] = [];
   #cursor: Cursor | undefined;
   /** The state that is being loaded, by key. It is complete at the event `synced`. */
-  #loading: Map<string, { readonly group: GroupId; readonly put: KeyChange }> | undefined;
+  #loading: Map<string, ReceivedChange> | undefined;
   #readyMs = Infinity;
 
   constructor(selection: Selection, start: 'now' | 'state') {
@@ -65,8 +71,11 @@ export class WatchLoad implements Program {
     return copy;
   }
 
-  historyOf(group: GroupId): WatchHistory {
-    const steps = this.#steps.filter((each) => each.group === group).map(({ step }) => step);
+  /** After a split, the changes that a group has sent differ from those of its keys, so `belongs` selects them. */
+  historyOf(group: GroupId, belongs: (change: ReceivedChange) => boolean): WatchHistory {
+    const steps = this.#steps.flatMap((step): (KeyChange | WatchedState)[] =>
+      Array.isArray(step) ? [{ type: 'state', puts: step.filter(belongs) }] : [step].filter(belongs),
+    );
     return { name: `${this.name} in group ${group}`, readyMs: this.#readyMs, steps };
   }
 
@@ -117,11 +126,7 @@ export class WatchLoad implements Program {
     if (item.type === 'reset') this.#loading = new Map();
     if (item.type !== 'synced') return;
     if (this.#loading === undefined) return app.host.complain(`watch ${this.name}: synced without a state`);
-    const loaded = [...this.#loading.values()];
-    for (const group of app.groups) {
-      const puts = loaded.filter((each) => each.group === group).map(({ put }) => put);
-      this.#steps.push({ group, step: { type: 'state', puts } });
-    }
+    this.#steps.push([...this.#loading.values()]);
     this.#loading = undefined;
   }
 
@@ -141,9 +146,9 @@ export class WatchLoad implements Program {
       return app.host.complain(`watch ${this.name}: received a lock's change`);
     app.host.count(`watch events: ${type}`);
     const key = decodeUtf8(change.key);
-    const step = { type, key, revision, hasMore, value: type === 'put' ? decodeUtf8(change.value) : undefined };
-    if (this.#loading === undefined) this.#steps.push({ group, step });
-    else if (type === 'put') this.#loading.set(key, { group, put: step });
+    const step = { type, group, key, revision, hasMore, value: type === 'put' ? decodeUtf8(change.value) : undefined };
+    if (this.#loading === undefined) this.#steps.push(step);
+    else if (type === 'put') this.#loading.set(key, step);
     else this.#loading.delete(key);
   }
 }

@@ -1,0 +1,104 @@
+/** Splits that a node misses, and splits that end before their commit. */
+import type { Layout } from '@kvorum/common';
+import { plannedCountsOf } from '@kvorum/common/internal';
+import type { Run, Scenario } from '../run/run.ts';
+import type { ProcessId } from '../world/network.ts';
+import { awaitLayout, awaitSettled, begin, complete, DEAD_AFTER_MS, elastic } from './changes.ts';
+import { BURST_OPERATIONS, shrunkLimits, SILENCE_MS } from './chaos.ts';
+import { Splits } from './splits.ts';
+
+const LOAD = { keys: 12, pauseMs: [0, 200] } as const;
+const HEALTHY_MS_MAX = 10_000;
+/** The commits of a disk that is this much slower take about half a second. */
+const SLOWNESS = 500;
+
+const missedSplits: Scenario = {
+  name: 'missed-splits',
+  summary: 'a node is away during two splits; it catches up by log or by snapshot, and then a majority needs it',
+  nodes: 3,
+  seconds: 1,
+  unsuited: elastic.unsuited,
+  limits: shrunkLimits,
+  shape: (random) => ({ nodes: 3, replication: 3, partitions: random.pick([1, 1, 2]) }),
+  run(run) {
+    const { world, random, nemesis } = run;
+    const splits = new Splits(run);
+    run.form();
+    run.startLoad(LOAD);
+    world.runFor(run.durationMs);
+    const [away, other] = random.shuffle(world.processes) as [ProcessId, ProcessId];
+    if (random.chance(0.7)) nemesis.crash(away);
+    else nemesis.isolate(away);
+    world.runFor(SILENCE_MS);
+    splits.complete();
+    world.runFor(random.int(0, 1000));
+    nemesis.heal();
+    for (let crashes = random.int(0, 2); crashes > 0; crashes -= 1) {
+      world.runFor(random.int(0, 400));
+      nemesis.crash(away);
+      world.start(away);
+    }
+    run.requireWithin(HEALTHY_MS_MAX, () => hasEveryGroup(run, away), 'no progress of the node that was away');
+    nemesis.crash(other);
+    run.requireProgress(HEALTHY_MS_MAX, 'with the node that was away');
+    run.load.burst(BURST_OPERATIONS);
+    run.heal();
+    run.finish({ okShareMin: 0.1, okRateMin: 0.35 });
+  },
+};
+
+const endedSplits: Scenario = {
+  ...elastic,
+  name: 'ended-splits',
+  summary: 'the operator, a full disk and healing each end a split before its commit; the next splits succeed',
+  nodes: 3,
+  spares: 1,
+  partitions: 1,
+  seconds: 1,
+  limits: (random) => ({ ...shrunkLimits(random), snapshotChunkBytes: 50 }),
+  run(run) {
+    const { world, random, nemesis, roster } = run;
+    const splits = new Splits(run);
+    run.form();
+    run.startLoad(LOAD);
+    run.load.burst(BURST_OPERATIONS);
+    world.runFor(run.durationMs);
+    const [slow, lost] = random.shuffle(roster.members) as [ProcessId, ProcessId];
+
+    endSplit(run, slow, 'splits cancelled', () => run.operator.request({ type: 'cancel' }));
+    endSplit(run, slow, 'splits ended by a full disk', () => nemesis.fillDisk(slow));
+    nemesis.lose(lost);
+    world.runFor(DEAD_AFTER_MS - 1500);
+    endSplit(run, slow, 'splits ended by healing', () => undefined);
+    const isHealed = ({ groups }: Layout): boolean =>
+      groups.every(({ members }) => !members.includes(roster.idOf(lost)));
+    awaitLayout(run, 'healing', isHealed);
+    awaitSettled(run);
+
+    run.heal();
+    splits.complete();
+    complete(run, { type: 'rebalance' });
+    run.load.burst(BURST_OPERATIONS);
+    run.finish({ okShareMin: 0.05, okRateMin: 0.35 });
+  },
+};
+
+/** Starts a split that a slow disk holds up, and lets `end` act on it. It is counted if it has not committed. */
+function endSplit(run: Run, slow: ProcessId, counted: string, end: () => void): void {
+  const { world, nemesis } = run;
+  const { partitions } = world;
+  nemesis.slowDisk(slow, SLOWNESS);
+  begin(run, { type: 'partitions', count: 2 * partitions });
+  end();
+  awaitLayout(run, 'the end of the preparation', (layout) => plannedCountsOf(layout) === undefined);
+  if (world.partitions === partitions) run.count(counted);
+  nemesis.heal();
+  awaitSettled(run);
+}
+
+function hasEveryGroup({ world }: Run, process: ProcessId): boolean {
+  const node = world.node(process);
+  return node?.healthy === true && node.report().groups.length === world.partitions + 1;
+}
+
+export const disturbedSplits: readonly Scenario[] = [missedSplits, endedSplits];
