@@ -290,7 +290,9 @@ export class Flusher {
       this.#due.delete(group);
       this.#unflushedSinceMs.delete(group);
       const replica = this.#host.replicas.get(group);
-      this.#writingBytes += replica?.applied?.unflushedBytes ?? 0;
+      // Shadows get a copy of the flush, in memory and on disk.
+      const copies = this.#storage.shadowNote?.(group) === undefined ? 1 : 2;
+      this.#writingBytes += copies * (replica?.applied?.unflushedBytes ?? 0);
       this.#flushedRevisions[group] = replica?.applied?.revision;
       const flush = replica?.applied?.startFlush();
       this.#count(group);

@@ -1,6 +1,5 @@
-/** Records of a parent, sorted among its heirs. One buffer holds each record once, however many heirs get it. */
+/** Records of a parent, sorted among its heirs. Each record is held once, however many heirs get it. */
 import type { GroupId } from '@kvorum/common';
-import { Writer } from '@kvorum/common';
 import type { Division } from '../../state/division.ts';
 import { fateOf } from '../../state/record-fates.ts';
 import { RecordSpan } from '../../storage/record-span.ts';
@@ -8,18 +7,22 @@ import { RecordSpan } from '../../storage/record-span.ts';
 interface Share {
   /** The heir alone, so that `add` need not allocate its result. */
   readonly heirs: readonly GroupId[];
-  /** Three offsets for each record: its start, the start of its value, and its end or `REMOVED`. */
+  /** Four numbers for each record: its buffer, its start, the start of its value, and its end or `REMOVED`. */
   readonly offsets: number[];
 }
 
 const REMOVED = -1;
+/** One growing buffer would need up to three times the size of a flush. */
+const BUFFER_BYTES = 64 * 1024;
 const nobody: readonly GroupId[] = [];
 
 export class DividedRecords {
   /** The size of the records of all heirs together. */
   bytes = 0;
   readonly #division: Division;
-  readonly #buffer = new Writer(new Uint8Array(0));
+  readonly #buffers: Uint8Array[] = [];
+  /** The bytes in use of the last buffer. */
+  #used = 0;
   readonly #shares: ReadonlyMap<GroupId, Share>;
 
   constructor(division: Division) {
@@ -32,20 +35,34 @@ export class DividedRecords {
     const fate = fateOf(record, this.#division);
     if (fate === 'left out') return nobody;
     const heirs = fate === 'copied' ? this.#division.heirs : this.#shareOf(fate).heirs;
-    const start = this.#buffer.length;
+    const bytes = record.bytes.subarray(record.start, record.isRemoved ? record.valueStart : record.end);
+    const start = this.#append(bytes);
     const valueStart = start + record.valueStart - record.start;
-    this.#buffer.raw(record.bytes.subarray(record.start, record.isRemoved ? record.valueStart : record.end));
-    const end = this.#buffer.length;
-    for (const heir of heirs) this.#shareOf(heir).offsets.push(start, valueStart, record.isRemoved ? REMOVED : end);
-    this.bytes += heirs.length * (end - start);
+    const end = record.isRemoved ? REMOVED : start + bytes.length;
+    for (const heir of heirs) this.#shareOf(heir).offsets.push(this.#buffers.length - 1, start, valueStart, end);
+    this.bytes += heirs.length * bytes.length;
     return heirs;
   }
 
   byHeir(): Map<GroupId, Iterable<RecordSpan>> {
-    const bytes = this.#buffer.written;
+    const buffers = this.#buffers;
     return new Map(
-      [...this.#shares].map(([heir, { offsets }]) => [heir, { [Symbol.iterator]: () => spansAt(bytes, offsets) }]),
+      [...this.#shares].map(([heir, { offsets }]) => [heir, { [Symbol.iterator]: () => spansAt(buffers, offsets) }]),
     );
+  }
+
+  /** Copies the bytes into the last buffer or a new one, and returns their offset. */
+  #append(bytes: Uint8Array): number {
+    let buffer = this.#buffers.at(-1);
+    if (buffer === undefined || this.#used + bytes.length > buffer.length) {
+      // A multiple of the record's size leaves no gap if the next records are like it.
+      buffer = new Uint8Array(Math.ceil(BUFFER_BYTES / bytes.length) * bytes.length);
+      this.#buffers.push(buffer);
+      this.#used = 0;
+    }
+    buffer.set(bytes, this.#used);
+    this.#used += bytes.length;
+    return this.#used - bytes.length;
   }
 
   #shareOf(heir: GroupId): Share {
@@ -55,11 +72,12 @@ export class DividedRecords {
   }
 }
 
-function* spansAt(bytes: Uint8Array, offsets: readonly number[]): Iterator<RecordSpan> {
+function* spansAt(buffers: readonly Uint8Array[], offsets: readonly number[]): Iterator<RecordSpan> {
   const span = new RecordSpan();
-  for (let at = 0; at < offsets.length; at += 3) {
-    const valueStart = offsets[at + 1] as number;
-    const end = offsets[at + 2] as number;
-    yield span.moveTo(bytes, offsets[at] as number, valueStart, Math.max(valueStart, end), end === REMOVED);
+  for (let at = 0; at < offsets.length; at += 4) {
+    const buffer = buffers[offsets[at] as number] as Uint8Array;
+    const valueStart = offsets[at + 2] as number;
+    const end = offsets[at + 3] as number;
+    yield span.moveTo(buffer, offsets[at + 1] as number, valueStart, Math.max(valueStart, end), end === REMOVED);
   }
 }

@@ -125,8 +125,11 @@ function overlaid(bottom: Iterable<RecordSpan>, top: Iterable<StateRecord>): Ite
   const byKey = new Map<string, StateRecord>();
   for (const { key, value } of top) byKey.set(bytesToMapKey(key), { key, value });
   const sorted = spansOf([...byKey.values()].sort((a, b) => compareKey(a.key, b.key)));
+  // This spares the users' keys a conversion while writes pause.
+  const firstBytes = new Set([...byKey.values()].map(({ key }) => key[0]));
   function* uncovered(): Iterable<RecordSpan> {
-    for (const record of bottom) if (!byKey.has(bytesToMapKey(record.key))) yield record;
+    for (const record of bottom)
+      if (!firstBytes.has(record.bytes[record.start]) || !byKey.has(bytesToMapKey(record.key))) yield record;
   }
   return { [Symbol.iterator]: () => interleaved(uncovered(), sorted) };
 }

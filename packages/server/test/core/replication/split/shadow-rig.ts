@@ -81,6 +81,7 @@ class ScriptedState {
     if (!this.hasUnflushed) return undefined;
     const { changes, ahead, cut, loads } = this;
     [this.changes, this.ahead, this.cut] = [new Map(), new Map(), undefined];
+    this.unflushedBytes = 0;
     function* steps() {
       if (ahead.size > 0) yield { type: 'write', records: spansOf(inOrder(ahead)) };
     }

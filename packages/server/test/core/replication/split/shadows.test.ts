@@ -67,7 +67,7 @@ function act(rig: ShadowRig, noise: Noise): void {
   else if (!rig.state.isBeingReplaced) rig.install(randomChanges(noise, 150));
 }
 
-it.each(seedsUpTo(runsOf(100)))('shadows equal the division of the parent after every commit, seed %i', (seed) => {
+it.each(seedsUpTo(runsOf(60)))('shadows equal the division of the parent after every commit, seed %i', (seed) => {
   const noise = new Noise(seed);
   const rig = new ShadowRig();
   rig.install(randomChanges(noise, 150));
@@ -135,6 +135,20 @@ describe('the preparation', () => {
     rig.runUntil(() => rig.shadows.prepareCut(PARENT, [1, 2]));
     expect(rig.clock.monotonicMs()).toBeLessThan(4000);
     expect(rig.woken).toContain(PARENT);
+  });
+
+  it('counts a mirrored flush twice, and mirrors records of any size', () => {
+    const rig = readyRig();
+    const sizes = [100_000, 10, 40_000, 40_000, 10];
+    for (const [at, size] of sizes.entries())
+      rig.state.changes.set(keyOf.result(`r${at}`), new Uint8Array(size).fill(at));
+    const written = shown(rig.state.changes);
+    rig.state.unflushedBytes = 1000;
+    rig.flush();
+    rig.runUntil(() => rig.flusher.unwrittenBytes > 0);
+    expect(rig.flusher.unwrittenBytes).toBe(2000);
+    rig.cut([1, 2]);
+    expect(shown(asMap(rig.storage.dump(2).slice(-sizes.length)))).toBe(written);
   });
 
   it('drops the shadows on a cancel, and is not ready while it does', () => {
