@@ -12,7 +12,7 @@ import type { StateRecord } from '../../core/index.ts';
 import { readSealed, seal } from '../../core/index.ts';
 import type { ShadowChange } from '../../core/storage/record-span.ts';
 import type { Generation, Generations } from './generations.ts';
-import { FIRST_GENERATION, GENERATION, SHADOWS } from './generations.ts';
+import { FIRST_GENERATION, GENERATION } from './generations.ts';
 import type { Tree } from './tree-thread/threaded-tree.ts';
 
 /** The part of one commit that changes generations. */
@@ -47,17 +47,28 @@ export class GenerationTable {
 
   /** Throws CorruptRecord or UnknownFormat. */
   load(tree: Tree): void {
-    for (const [group, record] of recordsIn(tree, GENERATION)) {
-      const numbers = readSealed(record, `the state of group ${group}`, GENERATION_FORMAT, readNumbers);
-      this.#numbers.set(group, numbers);
-      this.live.set(group, { current: numbers.current, pending: [] });
+    const snapshot = tree.snapshot(keysWith(Uint8Array.of(GENERATION)), false);
+    const records = snapshot.next(Infinity);
+    snapshot.close();
+    for (const { key, value = new Uint8Array() } of records) {
+      const reader = new Reader(key, 1);
+      const group = reader.uint();
+      if (reader.remaining === 0) this.#loadNumbers(group, value);
+      else this.#loadShadows(group, value);
     }
-    for (const [group, record] of recordsIn(tree, SHADOWS)) {
-      const { shadows, note } = readSealed(record, `the shadows of group ${group}`, SHADOWS_FORMAT, readShadows);
-      this.#shadows.set(group, shadows);
-      this.#notes.set(group, note);
-      for (const [heir, generation] of shadows) this.#hold(heir, generation);
-    }
+  }
+
+  #loadNumbers(group: GroupId, record: Uint8Array): void {
+    const numbers = readSealed(record, `the state of group ${group}`, GENERATION_FORMAT, readNumbers);
+    this.#numbers.set(group, numbers);
+    this.live.set(group, { ...this.#liveOf(group), current: numbers.current });
+  }
+
+  #loadShadows(group: GroupId, record: Uint8Array): void {
+    const { shadows, note } = readSealed(record, `the shadows of group ${group}`, SHADOWS_FORMAT, readShadows);
+    this.#shadows.set(group, shadows);
+    this.#notes.set(group, note);
+    for (const [heir, generation] of shadows) this.#hold(heir, generation);
   }
 
   clear(): void {
@@ -87,7 +98,7 @@ export class GenerationTable {
   recordOf(group: GroupId): StateRecord {
     const { current, latest } = this.#numbersOf(group);
     const value = seal(GENERATION_FORMAT, (writer) => writer.uint(current).uint(latest));
-    return { key: keyOf(GENERATION, group), value };
+    return { key: numbersKey(group), value };
   }
 
   /** Turns a pending generation into garbage. */
@@ -125,7 +136,7 @@ export class GenerationTable {
       this.#dropShadows(group, edit);
       for (const heir of heirs) this.makeCurrent(heir, shadows.get(heir) as number, edit);
     } else {
-      write(edit, { key: keyOf(SHADOWS, group), value: encodeShadows(shadows, change.note) });
+      write(edit, { key: shadowsKey(group), value: encodeShadows(shadows, change.note) });
       edit.effects.push(() => this.#notes.set(group, change.note));
     }
     return shadows;
@@ -135,7 +146,7 @@ export class GenerationTable {
     const shadows = this.#shadows.get(group);
     if (shadows === undefined) return;
     this.#shadows.delete(group);
-    write(edit, { key: keyOf(SHADOWS, group), value: undefined });
+    write(edit, { key: shadowsKey(group), value: undefined });
     edit.effects.push(() => {
       this.#notes.delete(group);
       for (const [heir, generation] of shadows) this.release(heir, generation);
@@ -160,15 +171,13 @@ function write(edit: Edit, record: StateRecord): void {
   edit.records.set(bytesToMapKey(record.key), record);
 }
 
-function keyOf(kind: number, group: GroupId): Uint8Array {
-  return new Writer().u8(kind).uint(group).finish();
+function numbersKey(group: GroupId): Uint8Array {
+  return new Writer().u8(GENERATION).uint(group).finish();
 }
 
-function recordsIn(tree: Tree, kind: number): (readonly [GroupId, Uint8Array])[] {
-  const snapshot = tree.snapshot(keysWith(Uint8Array.of(kind)), false);
-  const records = snapshot.next(Infinity);
-  snapshot.close();
-  return records.map(({ key, value = new Uint8Array() }) => [new Reader(key, 1).uint(), value]);
+/** The record lies beside the numbers, so that opening the state reads no further block, which might be damaged. */
+function shadowsKey(group: GroupId): Uint8Array {
+  return new Writer().raw(numbersKey(group)).u8(0).finish();
 }
 
 function readNumbers(reader: Reader): Numbers {

@@ -10,7 +10,6 @@ import type { RecordSpan } from '../../core/index.ts';
 export const GENERATION = 0;
 export const DATA = 1;
 export const ID = 2;
-export const SHADOWS = 3;
 
 /** The generations of a group that are no garbage. */
 export interface Generation {
