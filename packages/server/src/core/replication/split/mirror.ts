@@ -91,7 +91,7 @@ function* divide(records: Iterable<RecordSpan>, { storage, division }: MirrorHos
   return { records: divided.byHeir(), progress };
 }
 
-/** Updates the tallies. A write may replace a record, and a tombstone may find none, so this asks the parent's state. */
+/** Updates the tallies. A write may replace a record, and a tombstone may find none, so this asks the parent. */
 function* count(tallied: readonly Tallied[], progress: Progress): FlushSteps {
   for (let rest = tallied; rest.length > 0;) {
     const keys = new Writer();
