@@ -7,6 +7,7 @@ import { KvorumError, nodeName } from '@kvorum/common';
 import { plannedCountsOf, showSize, supports } from '@kvorum/common/internal';
 import { badRequest } from '../../calls/options/arguments.ts';
 import type { SplitPlan } from '../cluster.ts';
+import type { NodeClients } from '../status/survey-clients.ts';
 import { surveyClients } from '../status/survey-clients.ts';
 import type { ClusterContext, Survey } from '../status/survey.ts';
 
@@ -33,7 +34,7 @@ export async function planSplit(
     refuseRestore(before);
     refuseShortDisks(disks);
   }
-  const lists = await surveyClients(context, {});
+  const lists = await listClients(context);
   const clients = lists.flatMap(({ node, groups }) =>
     groups.flatMap(({ address, token, name, outdatedConnections: connections }) =>
       connections === undefined ? [] : { node, address, token, name, connections },
@@ -47,6 +48,16 @@ export async function planSplit(
     refusedConnections: lists.reduce((sum, { outdatedConnections = 0 }) => sum + outdatedConnections, 0),
     refusedClients: clients,
   };
+}
+
+/** The nodes of an in-process cluster keep no such lists. */
+async function listClients(context: ClusterContext): Promise<NodeClients[]> {
+  try {
+    return await surveyClients(context, {});
+  } catch (error) {
+    if (error instanceof KvorumError && error.code === 'unsupported') return [];
+    throw error;
+  }
 }
 
 export function hasUnfinishedRestore({ statuses }: Survey): boolean {

@@ -16,7 +16,9 @@ function filled(): MemoryCluster {
   const cluster = MemoryCluster.form(3, { partitions: 1 });
   const opened = askThird(cluster, { type: 'open-session', group: 1 });
   const session = opened?.type === 'session' ? opened.session : 0;
-  const commands = encodeCommands(KEYS.map((key, at) => ({ sequence: at + 1, command: { type: 'put', key, value: key } })));
+  const commands = encodeCommands(
+    KEYS.map((key, at) => ({ sequence: at + 1, command: { type: 'put', key, value: key } })),
+  );
   askThird(cluster, { type: 'execute', group: 1, session, floor: 1, after: 0, commands });
   cluster.run(500);
   return cluster;
@@ -32,7 +34,9 @@ function expectThirdToRecover(cluster: MemoryCluster, partitions: number): void 
   expect(layout.groups).toHaveLength(1 + partitions);
   for (const key of KEYS) {
     const address = { group: groupOfKey(layout, key), splits: splitsOf(layout) };
-    expect(askThird(cluster, { type: 'read', ...address, query: { type: 'get', key } })).toMatchObject({ found: { value: key } });
+    expect(askThird(cluster, { type: 'read', ...address, query: { type: 'get', key } })).toMatchObject({
+      found: { value: key },
+    });
   }
 }
 
@@ -49,6 +53,11 @@ it('takes all partitions from a survivor that has missed two splits', () => {
   cluster.run(2000);
   cluster.split(2);
   cluster.split(6);
-  expect(cluster.server(3).node.report().groups.map(({ splits }) => splits)).toEqual([undefined, undefined]);
+  expect(
+    cluster
+      .server(3)
+      .node.report()
+      .groups.map(({ splits }) => splits),
+  ).toEqual([undefined, undefined]);
   expectThirdToRecover(cluster, 6);
 });
