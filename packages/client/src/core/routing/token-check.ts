@@ -12,6 +12,7 @@
  */
 import type { GroupId, GroupRequest, Layout, ScanQuery, Version } from '@kvorum/common';
 import { ANY_PAGE, KvorumError } from '@kvorum/common';
+import type { GroupAddress } from '@kvorum/common/internal';
 import { ancestorOf, countsOf, splitsOf } from '@kvorum/common/internal';
 import type { Seen } from '../levels.ts';
 import type { ClientPorts } from './client-ports.ts';
@@ -101,24 +102,15 @@ export class TokenCheck {
       return;
     }
     const isOfLeader = attempt % 2 === 0 || unknown !== undefined;
-    const request: GroupRequest = isOfLeader
-      ? { type: 'revision', group, splits, atLeast: 0 }
-      : {
-          type: 'local-read',
-          group,
-          splits,
-          floor: undefined,
-          ageMsMax: undefined,
-          after: undefined,
-          query: EMPTY_PAGE,
-        };
+    const request =
+      unknown === undefined ? revisionRequest({ group, splits }, isOfLeader) : pageRequest({ group, splits });
     target.link.request({ type: 'group', forward: isOfLeader, request }, (answer) => {
       const body = answer.type === 'reply' ? answer.body : undefined;
-      if (body?.type === 'page') {
+      if (body?.type === 'page' && unknown !== undefined) {
+        this.#refuse(`the session token names group ${unknown}, which this cluster does not have`);
+      } else if (body?.type === 'page') {
         if (body.served.revision >= seen) this.#pass();
         else this.#ask(aim, open, attempt + 1);
-      } else if (body?.type === 'revision' && unknown !== undefined) {
-        this.#refuse(`the session token names group ${unknown}, which this cluster does not have`);
       } else if (body?.type === 'revision' && body.served.revision < seen) {
         this.#refuse(
           `the session token has seen revision ${seen} of group ${group}, but the group is at revision ${body.served.revision}`,
@@ -160,4 +152,15 @@ export class TokenCheck {
     this.#waiting.clear();
     for (const retry of waiting) retry();
   }
+}
+
+/** Asks for the revision of the leader, or of any member. */
+function revisionRequest(address: GroupAddress, isOfLeader: boolean): GroupRequest {
+  if (isOfLeader) return { type: 'revision', group: address.group, atLeast: 0 };
+  return { type: 'local-read', ...address, floor: undefined, ageMsMax: undefined, after: undefined, query: EMPTY_PAGE };
+}
+
+/** A linearizable read, which the group refuses if it has split since. */
+function pageRequest(address: GroupAddress): GroupRequest {
+  return { type: 'read', ...address, query: EMPTY_PAGE };
 }

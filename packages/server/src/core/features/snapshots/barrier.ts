@@ -24,11 +24,11 @@ import { pauseMsMax } from './snapshot-host.ts';
 
 export class Barrier {
   readonly id: number;
-  readonly splits: number;
   readonly leaders = new Map<GroupId, NodeId>();
   readonly pins = new Map<NodeId, number>();
   readonly #host: SnapshotHost;
   readonly #isLong: boolean;
+  readonly #splits: number;
   readonly #done: (refused?: Refused) => void;
   readonly #commits: (readonly PinnedCommit[])[] = [];
   #phase: 'locating' | 'pinning' | 'confirming' | 'ended' = 'locating';
@@ -40,7 +40,7 @@ export class Barrier {
 
   constructor(host: SnapshotHost, isLong: boolean, done: (refused?: Refused) => void) {
     this.id = host.nextId();
-    this.splits = splitsOf(host.layout());
+    this.#splits = splitsOf(host.layout());
     this.#host = host;
     this.#isLong = isLong;
     this.#done = done;
@@ -62,7 +62,7 @@ export class Barrier {
         this.leaders.set(group, answer.served.node);
         if (this.leaders.size === groups.length) this.#pause();
       };
-      this.#host.sendToLeader({ type: 'revision', group, splits: this.splits, atLeast: 0 }, { reply });
+      this.#host.sendToLeader({ type: 'revision', group, atLeast: 0 }, { reply });
     }
   }
 
@@ -118,7 +118,7 @@ export class Barrier {
     for (const node of this.#awaited) {
       const groups = [...this.leaders].flatMap(([group, leader]) => (leader === node ? [group] : []));
       const step = this.#isLong ? 'long-pause' : 'pause';
-      this.#host.send(node, { step, barrier: this.id, groups, splits: this.splits });
+      this.#host.send(node, { step, barrier: this.id, groups, splits: this.#splits });
     }
   }
 

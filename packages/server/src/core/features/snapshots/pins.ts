@@ -162,11 +162,11 @@ export class Pins {
     for (const group of groups) {
       const part = pin.parts.get(group) as Part;
       part.view ??= this.#viewOf(part);
+      if (part.view !== undefined && part.replica.splits !== pin.splits)
+        return this.#refuse(pin, 'unavailable', `is splitting group ${group}`);
     }
     const parts = [...pin.parts.values()];
     if (parts.some(({ view }) => view === undefined)) return;
-    if (parts.some(({ replica }) => replica.splits !== pin.splits))
-      return this.#refuse(pin, 'unavailable', 'is splitting one of its groups');
     const othersBytes = bytesOf([...this.#pins.values()].filter((each) => each !== pin));
     const addedBytes = bytesOf(this.#pins.values()) - othersBytes;
     if (addedBytes > SMALL_PIN_BYTES && othersBytes > this.#host.settings.limits.unwrittenBytesPerNodeMax)
@@ -220,7 +220,7 @@ export class Pins {
           return this.#refuse(pin, 'unavailable', `could not confirm that it leads group ${replica.group}`);
         resolve();
       };
-      replica.submit({ type: 'revision', group: replica.group, splits: pin.splits, atLeast: 0 }, { reply });
+      replica.submit({ type: 'revision', group: replica.group, atLeast: 0 }, { reply });
     }
   }
 
