@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { Client, TakeBackupOptions } from '@kvorum/client';
 import { createClientOver, SystemClock, SystemRandom } from '@kvorum/client';
 import { checkBackup } from '@kvorum/client/internal';
-import type { Connection, ConnectionHandlers } from '@kvorum/common';
+import type { Connection, ConnectionHandlers, Dialer } from '@kvorum/common';
 import { countingRandom } from '@kvorum/testing';
 import { at, MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { onTestFinished, vi } from 'vitest';
@@ -22,6 +22,8 @@ export class BackupRig {
   delayMs: (from: number, to: number) => number = () => 0;
   /** Whether a link carries nothing, without closing its connections. */
   isCut: (one: number, other: number) => boolean = () => false;
+  /** Whether a frame between a client and a node is dropped. */
+  isLost: (from: number, to: number) => boolean = () => false;
   readonly #links = new Map<string, { from: number; to: number; dueMs: number; deliver(): void }[]>();
   readonly #connections = new Map<() => void, number>();
 
@@ -53,8 +55,14 @@ export class BackupRig {
     return this.cluster.ids.reduce((sum, id) => sum + this.cluster.server(id).stateStorage.openViews, 0);
   }
 
-  connect(): Client {
-    return createClientOver({ dial: ({ port }, handlers) => this.#dial(port, handlers) }, [at(1), at(2), at(3)], {});
+  connect(options: Parameters<typeof createClientOver>[2] = {}): Client {
+    const dialer: Dialer = { dial: ({ port }, handlers) => this.#dial(port, handlers) };
+    return createClientOver(dialer, [at(1), at(2), at(3)], options);
+  }
+
+  /** Completes a split, while no frame of a client moves. Each client thus keeps its old layout. */
+  split(count: number): void {
+    this.cluster.split(count);
   }
 
   sleep(ms: number): Promise<void> {
@@ -141,6 +149,7 @@ export class BackupRig {
   }
 
   #carry(from: number, to: number, deliver: () => void, delayMs = this.delayMs(from, to)): void {
+    if (this.isLost(from, to)) return;
     const frames = this.#links.get(`${from} ${to}`) ?? [];
     this.#links.set(`${from} ${to}`, frames);
     frames.push({ from, to, dueMs: this.nowMs + delayMs, deliver });
