@@ -2,7 +2,7 @@
 import type { GroupAddress } from '@kvorum/common/internal';
 import { GroupSplitError, heirsAfter } from '../core/routing/addresses.ts';
 
-/** Runs the step in a group, or else in each of its heirs. The results cover each of the group's keys once. @internal */
+/** Runs the step in a group, or else in each of its heirs. The results cover each key once. @internal */
 export async function inHeirs<Result>(
   address: GroupAddress,
   step: (address: GroupAddress) => Promise<Result>,

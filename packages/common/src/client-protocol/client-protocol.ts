@@ -6,8 +6,8 @@
  * an id that does not is a duplicate, and the node closes the connection.
  *
  * docs/reference/wire-protocol.md lists the requests. These rules complete the types below:
- * - `after-splits` and a number precede a request to a group, an `export` or a `snapshot` if the sender's layout has had
- *   that many splits.
+ * - `after-splits` and a number precede a request to a group, an `export` or a `snapshot` if the sender's layout has
+ *   had that many splits.
  * - `execute` carries the session, its lowest pending sequence (`floor`), the latest revision that the client has seen,
  *   and commands with a sequence number each.
  * - A `read` of a batch of gets is answered by `values`, in order and at one revision. The reply ends with the value

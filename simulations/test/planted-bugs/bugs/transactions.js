@@ -353,7 +353,7 @@ export const transactionBugs = [
     'absent-twice-counts-as-steady',
     'A key that is absent in both rounds is taken as absent in between.',
     'steadyBetween',
-    '(b.removedVersionMax ?? boundOf.get(a.group) ?? Infinity) <= a.served.revision',
+    '(b.removedVersionMax ?? boundOf.get(a) ?? Infinity) <= a.served.revision',
     'true',
     {
       scenario: undefined,

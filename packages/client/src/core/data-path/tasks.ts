@@ -139,7 +139,7 @@ export class Tasks {
     this.#replace(task, batches);
   }
 
-  /** Replaces a task that never ran with one task per batch. The calls give up their sequence numbers and their window. */
+  /** Replaces a task that never ran with one task per batch. The calls give up their sequence numbers and window. */
   restart(task: Task, batches: readonly (readonly Call[])[]): void {
     const { place, window, bytes } = task;
     for (const call of openOf(task.calls)) place?.channel.settle(place.session, call.sequence);

@@ -222,7 +222,7 @@ function isDefiniteRefusal(answer: Answer, refusals: readonly Refused[]): boolea
 
 /**
  * Whether the group has refused a command of its log because of a split. It looks into the session first, so no attempt
- * at that command has run, and none can run later. The refusal of a whole request proves nothing about earlier attempts.
+ * at that command has run, and none can run later. A refusal of the whole request proves no such thing.
  */
 function isAfterCut({ code }: Refused): boolean {
   return code === 'wrong-group';
