@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { refusal } from '../../server/src/core/messages/replies.ts';
 import { ClusterSnapshots } from '../../server/src/core/features/snapshots/cluster-snapshots.ts';
 import { RequestDispatcher } from '../../server/src/core/node/request-dispatch.ts';
-import { BackupRig, CLIENT, KEYS } from '../../server/test/core/features/snapshots/backup-rig.ts';
+import { BackupRig, CLIENT, KEYS } from '@kvorum/test-support/core/backup-rig';
 import { formatToken, parseToken } from '../src/calls/options/session-token.ts';
 import { transactionPartsOf } from '../src/gateway/transaction-parts.ts';
 import type { NetworkClient } from '../src/client/network-client.ts';

@@ -1,6 +1,6 @@
 /** Backups beside writers, under each fault of one machine and on slow clusters. */
 import { describe, expect, it } from 'vitest';
-import { BackupRig, CLIENT, KEYS } from './backup-rig.ts';
+import { BackupRig, CLIENT, KEYS } from '@kvorum/test-support/core/backup-rig';
 
 const WHOLE = { kind: 'snapshot', keys: KEYS.length };
 

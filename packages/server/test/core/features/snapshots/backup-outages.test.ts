@@ -3,7 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { readBlocks } from '../../../../../client/src/backup/backup-file.ts';
 import { refusal } from '../../../../src/core/messages/replies.ts';
 import { PinReads } from '../../../../src/core/features/snapshots/pin-reads.ts';
-import { BackupRig, CLIENT, KEYS } from './backup-rig.ts';
+import { BackupRig, CLIENT, KEYS } from '@kvorum/test-support/core/backup-rig';
 
 /** The leader of group 1. */
 const COORDINATOR = 2;

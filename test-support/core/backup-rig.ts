@@ -6,8 +6,8 @@ import { createClientOver, SystemClock, SystemRandom } from '@kvorum/client';
 import { checkBackup } from '@kvorum/client/internal';
 import type { Connection, ConnectionHandlers, Dialer } from '@kvorum/common';
 import { countingRandom } from '@kvorum/testing';
-import { at, MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { onTestFinished, vi } from 'vitest';
+import { at, MemoryCluster } from './memory-cluster.ts';
 
 /** The end of a link that all clients share. */
 export const CLIENT = 0;
