@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { runsOf } from '@kvorum/test-support/sample';
 import { command, fixed } from '@kvorum/test-support/core/arbitraries';
-import type { AtomicCommand, Command, Routing, TransactionOperation } from '../src/index.ts';
+import type { AtomicCommand, Command, Layout, Routing, TransactionOperation } from '../src/index.ts';
 import {
   commandBytes,
   crossPartition,
@@ -23,6 +23,7 @@ import {
   sharePartition,
   tagProblem,
 } from '../src/index.ts';
+import { dataGroups, definitionOf } from '../src/internal.ts';
 
 const layoutOf = (partitions: number, routing: Routing = 'tag') => ({
   routing,
@@ -144,5 +145,16 @@ describe('the arguments of a command', () => {
     [/revision of a fence/, { type: 'fence', key: NO_KEY, after: 2 ** 52 + 1, force: true }],
   ])('are refused with %s', (message, each) => {
     expect(operationProblem(each, defaultLimits)?.message).toMatch(message);
+  });
+
+  it("allow a claim only in its lease's home, or in a group that splits have made of that home", () => {
+    const layout = { ...layoutOf(8), formerCounts: [2, 4] } as Layout;
+    const groupsFor = (home: number): number[] => {
+      const claim = { ...lock, lease: drawLeaseId({ nextUint32: () => 1 }, home) };
+      const problemIn = (group: number) =>
+        definitionOf('lock').targetProblem?.(claim, { group, layout, revisionMax: 0 });
+      return dataGroups(layout).filter((group) => problemIn(group) === undefined);
+    };
+    expect([2, 3, 5, 9].map(groupsFor)).toEqual([[2, 4, 6, 8], [3, 7], [5], []]);
   });
 });
