@@ -61,6 +61,7 @@ export function replay(
         model.nextRevision(logged.after);
         return true;
       case 'recover':
+      case 'counts':
         throw new Error('the model has no unsafe recovery');
       case 'cut':
         if (logged.counts.length !== splits + 2 || model.intents.hasOpen) return true;

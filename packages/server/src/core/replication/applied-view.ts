@@ -16,7 +16,7 @@ import type { Applier } from './applier.ts';
 import type { ColdWrites } from './admission/cold-writes.ts';
 import type { ExpiryPacer } from './ticks/expiry-pacer.ts';
 import { entriesAfter } from './log-view.ts';
-import { canLoad } from './inputs/peer-input.ts';
+import { canLoad, splitsIn } from './inputs/peer-input.ts';
 import type { AppliedState, LogSeat } from './replication-protocol.ts';
 import type { Cuts } from './split/cuts.ts';
 import type { TickSchedule } from './ticks/tick-schedule.ts';
@@ -49,7 +49,10 @@ export interface LogState extends AppliedState {
   unflushedEntries(): Uint8Array[];
   /** Whether every growing command of the request has been executed or is in the log, so that it adds no data. */
   isRepeat(request: ExecuteRequest): boolean;
-  /** Whether a fetched snapshot at `index` would load. `records` are those that a replica reads when it opens. */
+  /**
+   * Whether a fetched snapshot at `index` would load, and may be installed now. `records` are those that a replica
+   * reads when it opens.
+   */
   canInstall(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean;
 }
 
@@ -151,7 +154,7 @@ export class AppliedView<T extends LogTypes> implements LogState {
   }
 
   get isStoredOutdated(): boolean {
-    if (this.#state.isCut) return true;
+    if (this.#state.awaitsReload) return true;
     return this.#state.durableIndex < (this.#dependencies.log.reconfiguration?.configuration.startIndex ?? 0);
   }
 
@@ -198,12 +201,14 @@ export class AppliedView<T extends LogTypes> implements LogState {
   }
 
   canInstall(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean {
-    return this.#isPlausible(proof, index) && canLoad(this.#seat, index, records);
+    if (!this.#isPlausible(proof, index) || !canLoad(this.#seat, index, records)) return false;
+    const splits = splitsIn(this.#seat.group, records);
+    return splits <= this.splits || this.#seat.maySkipTo(splits);
   }
 
   beginReplacement(index: number, proof: Uint8Array): boolean {
     // This replica may count towards the majority that holds the children's data, so it makes a decided cut first.
-    if (this.#dependencies.cuts.isWaiting || this.#state.isCut) return false;
+    if (this.#dependencies.cuts.isWaiting || this.#state.awaitsReload) return false;
     if (this.#dependencies.log.decidedIndex >= index || !this.#isPlausible(proof)) return false;
     this.#state.beginReplacement();
     return true;

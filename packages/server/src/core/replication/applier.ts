@@ -111,7 +111,7 @@ export class Applier<T extends LogTypes> {
       else if (this.#applyIfWarm(entry.payload, nowMs)) bytes += this.#state.workBytes;
       else break;
       copiedBytes += this.#state.coordination?.copiedBytes ?? 0;
-      if (this.#state.isCut) break;
+      if (this.#state.awaitsReload) break;
     }
     const { index } = this.#state.applied;
     if (this.#wait !== undefined && index >= this.#wait.end) this.#wait = undefined;

@@ -166,7 +166,8 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const chain = this.#log.reconfiguration;
     const isLogBehind = layout.recovery !== undefined && this.#log.decidedIndex < this.#state.applied.index;
     this.#postponedAssignment = isLogBehind ? layout : undefined;
-    if (chain !== undefined && !isLogBehind) assign(chain, this.#seat.self, layout);
+    if (chain === undefined || isLogBehind) return;
+    assign(chain, this.#seat.self, layout, this.#log.logLength === 0 ? this.cuts.layoutCounts : undefined);
   }
 
   get healthy(): boolean {
@@ -526,7 +527,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
         });
         return;
       case 'flushed':
-        if (this.#state.isCut && !this.#state.hasUnflushed) this.#reloadAfterCut();
+        if (this.#state.awaitsReload && !this.#state.hasUnflushed) this.#reloadAfterCut();
         this.#compact(input.retainFrom, input.dropsBelow ?? 0);
         return;
       case 'snapshot-installed':

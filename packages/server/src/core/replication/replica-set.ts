@@ -9,24 +9,22 @@
  * hold writes that a recovery lost. Under a layout that needs the raise, nothing is opened or deleted until
  * `openMetadata`, and no data replica is opened at all.
  *
- * A group without a state is not opened while this node's replica of an ancestor still holds its keys, because the cut
- * will give it one. If a replica snapshot takes the ancestor past the cut instead, the group is opened empty. It is then
- * in configuration 0, which no child ever has, so it cannot vote until it has fetched a snapshot of its own.
+ * split/heirs.ts says when the children of a split may be opened.
  */
 import type { CancelTimer, Clock, GroupId, GroupLayout, Layout, Logger, NodeId } from '@kvorum/common';
 import { hostsOf, METADATA_GROUP } from '@kvorum/common';
-import { ancestorOf, countsOf, firstSplitsOf, needsRaise } from '@kvorum/common/internal';
+import { needsRaise } from '@kvorum/common/internal';
 import { reconcile } from '../layout/reconcile.ts';
 import { isRecoveredSince } from '../layout/recover.ts';
 import { removalOf } from '../layout/roster.ts';
 import { storedApplied } from '../state/group-state.ts';
-import { storedSplits } from '../state/stored-counts.ts';
 import type { Disposal } from '../storage/disposal.ts';
 import type { AppliedStateStorage, ReplicatedLogStorage } from '../storage/storage-ports.ts';
 import { isTombstone, tombstoneWrite } from '../storage/tombstone.ts';
 import { mark } from '../support/marks.ts';
 import type { GroupReplica } from './group-replica.ts';
 import { storedConfiguration } from './protocols.ts';
+import { Heirs } from './split/heirs.ts';
 
 interface SetPorts {
   readonly clock: Clock;
@@ -49,6 +47,7 @@ export interface ReplicaSetHost {
 }
 
 export class ReplicaSet {
+  readonly heirs: Heirs;
   readonly #ports: SetPorts;
   readonly #host: ReplicaSetHost;
   readonly #replicas = new Map<GroupId, GroupReplica>();
@@ -70,6 +69,12 @@ export class ReplicaSet {
     this.#ports = ports;
     this.#host = host;
     this.#layout = layout;
+    this.heirs = new Heirs(ports.stateStorage, {
+      self: host.self,
+      layout: () => this.#layout,
+      openMissing: () => this.#settle(),
+      closeIfEmpty: (group) => this.#closeIfEmpty(group),
+    });
   }
 
   get replicas(): ReadonlyMap<GroupId, GroupReplica> {
@@ -118,7 +123,8 @@ export class ReplicaSet {
   }
 
   /** A replica has passed a split. Opens its children, and deletes those that have moved away. */
-  onSplit(): void {
+  onSplit(group: GroupId): void {
+    this.heirs.forget(group);
     this.#findLeftovers();
     this.#settle();
   }
@@ -220,19 +226,7 @@ export class ReplicaSet {
   #missing(): readonly GroupLayout[] {
     const { open } = reconcile(this.#assigned.values(), this.#layout, this.#host.self);
     if (needsRaise(this.#layout)) return open.filter(({ id }) => id === METADATA_GROUP && this.#mayOpenMetadata);
-    return open.filter(({ id }) => !this.#awaitsCut(id));
-  }
-
-  #awaitsCut(group: GroupId): boolean {
-    const counts = countsOf(this.#layout);
-    const holdsKeys = (splits: number): boolean => {
-      const ancestor = this.#layout.groups[ancestorOf(counts, group, splits)] as GroupLayout;
-      const place = { group: ancestor.id, storage: this.#ports.stateStorage };
-      return hostsOf(ancestor).includes(this.#host.self) && storedSplits(place) <= splits;
-    };
-    return (
-      counts.slice(0, firstSplitsOf(counts, group)).some((_, splits) => holdsKeys(splits)) && !this.#hasState(group)
-    );
+    return open.filter(({ id }) => !this.heirs.awaitsCut(id));
   }
 
   /** A node that is marked as lost keeps its data until it is removed. */
@@ -295,6 +289,13 @@ export class ReplicaSet {
     this.#replicas.get(group.id)?.assign(group, this.#layout);
   }
 
+  #closeIfEmpty(group: GroupId): void {
+    const replica = this.#replicas.get(group);
+    if (replica === undefined || replica.applied?.isBeingReplaced === true || this.#hasData(group)) return;
+    this.#close(group);
+    this.#closed.delete(group);
+  }
+
   #close(group: GroupId): void {
     const replica = this.#replicas.get(group);
     // Closing refuses the pending requests. Their callbacks may resubmit synchronously, so the replica is removed
@@ -302,6 +303,7 @@ export class ReplicaSet {
     this.#replicas.delete(group);
     replica?.close();
     this.#assigned.delete(group);
+    this.heirs.forget(group);
     this.#closed.add(group);
     this.#host.onClosed(group);
   }

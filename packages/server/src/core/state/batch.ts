@@ -29,7 +29,7 @@ import {
 } from '@kvorum/common';
 import { AUTHOR_BYTES_MAX, hasRule, SPLITS_MAX } from '@kvorum/common/internal';
 import type { CutCommand } from './cut-command.ts';
-import { readCut, writeCut } from './cut-command.ts';
+import { readCounts, readCut, writeCounts, writeCut } from './cut-command.ts';
 import { readPrefixes, writePrefixes } from './token-prefixes-codec.ts';
 
 /**
@@ -58,6 +58,8 @@ export type LoggedCommand =
   | { readonly type: 'advance'; readonly after: Version }
   /** The last command before an unsafe recovery. It drops the sessions, and raises the revision far above `after`. */
   | { readonly type: 'recover'; readonly after: Version }
+  /** Gives the cluster's counts to a group that a recovery restarts without a state. It needs cluster version 8. */
+  | { readonly type: 'counts'; readonly counts: readonly number[] }
   /** Divides the group. It is the only command of its entry, and needs cluster version 8. */
   | CutCommand;
 
@@ -130,6 +132,7 @@ const kinds = [
   'execute-within',
   'after-splits',
   'cut',
+  'counts',
 ] as const;
 type Kind = (typeof kinds)[number];
 /**
@@ -212,6 +215,7 @@ function writeLoggedCommand(writer: Writer, logged: LoggedCommand, revision: Ver
     return;
   }
   if (logged.type === 'cut') return writeCut(writer.u8(kinds.indexOf('cut')), logged);
+  if (logged.type === 'counts') return writeCounts(writer.u8(kinds.indexOf('counts')), logged.counts);
   const after = Math.min(logged.after, AFTER_MAX);
   if (logged.type === 'advance' || logged.type === 'recover') {
     writer.u8(kinds.indexOf(logged.type)).uint(after);
@@ -336,6 +340,7 @@ function readLoggedBody(r: Reader, type: Exclude<Kind, 'after-splits'>): LoggedC
   if (type === 'open-session') return { type };
   if (type === 'open-session-as') return { type: 'open-session', principal: r.uint() };
   if (type === 'cut') return readCut(r);
+  if (type === 'counts') return { type, counts: readCounts(r) };
   const after = type === 'execute' ? 0 : r.uint(AFTER_MAX);
   if (type === 'advance' || type === 'recover') return { type, after };
   if (type === 'execute-as') {

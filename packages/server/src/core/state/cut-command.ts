@@ -4,7 +4,7 @@
  *
  * Encoding: the counts, and a list of members for each child.
  */
-import type { GroupId, Layout, NodeId, Reader, Writer } from '@kvorum/common';
+import type { GroupId, GroupLayout, Layout, NodeId, Reader, Writer } from '@kvorum/common';
 import { DecodeError, PARTITIONS_MAX } from '@kvorum/common';
 import { countsOf, countsProblem, heirsOf, SPLITS_MAX } from '@kvorum/common/internal';
 import { readMembers, writeMembers } from '@kvorum/consensus';
@@ -21,7 +21,7 @@ export interface CutCommand {
 export function nextCut(layout: Layout, group: GroupId, splits: number): CutCommand {
   const counts = countsOf(layout).slice(0, splits + 2);
   const children = heirsOf(counts, { group, splits }).slice(1);
-  const members = children.map((child) => layout.groups[child]?.members ?? []);
+  const members = children.map((child) => (layout.groups[child] as GroupLayout).members);
   return { type: 'cut', counts, members };
 }
 

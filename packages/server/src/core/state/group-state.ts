@@ -32,7 +32,7 @@ import type { GroupStorage, RecordKind } from './side-records.ts';
 import { encodeRecord, flushAll, GROUP_RECORD, SingleRecord, storedRecord } from './side-records.ts';
 import type { Execution, LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
 import { MACHINE_RECORD } from './state-machine.ts';
-import { countsRecord, storedSplits } from './stored-counts.ts';
+import { countsRecord, splitsAfter } from './stored-counts.ts';
 
 /** The log position, revision and time of an applied state. */
 export interface Applied {
@@ -130,11 +130,14 @@ export class GroupState {
   #loadedRevision: Version = 0;
   /** Whether a replica snapshot is about to replace this state. Nothing more is flushed then. */
   #beingReplaced = false;
+  #counts!: SingleRecord<readonly number[] | undefined>;
   #splits = 0;
+  /** Whether the splits have changed since the tables were loaded. */
+  #awaitsReload = false;
   /** The cut that was applied last, until the state is reloaded. */
   #cut: CutCommand | undefined;
 
-  constructor(group: GroupId, storage: AppliedStateStorage, machine: StateMachine, options: StateOptions) {
+  constructor(group: GroupId, storage: GroupStorage['storage'], machine: StateMachine, options: StateOptions) {
     this.group = group;
     this.machine = machine;
     this.coordination = machine instanceof KeyValueMachine ? machine : undefined;
@@ -150,8 +153,10 @@ export class GroupState {
     this.#position = new SingleRecord(this.#place, positionRecord, nothingApplied);
     this.#sessions = new Sessions(this.#options.settings, this.#options.metrics, this.#place);
     this.#proof = new SingleRecord<Uint8Array | undefined>(this.#place, proofRecord, undefined);
-    this.#tables = [this.#proof, this.machine, this.#position, this.#sessions];
-    this.#splits = storedSplits(this.#place);
+    this.#counts = new SingleRecord<readonly number[] | undefined>(this.#place, countsRecord, undefined);
+    this.#tables = [this.#proof, this.machine, this.#position, this.#counts, this.#sessions];
+    this.#splits = splitsAfter(this.#counts.value);
+    this.#awaitsReload = false;
     this.#cut = undefined;
     this.#durableIndex = this.applied.index;
     this.unflushedLogBytes = 0;
@@ -168,9 +173,9 @@ export class GroupState {
     return this.#splits;
   }
 
-  /** Whether a cut was applied, and the state has not been reloaded since. @internal */
-  get isCut(): boolean {
-    return this.#cut !== undefined;
+  /** Whether the last entry has changed the splits. The state must then be flushed and reloaded. @internal */
+  get awaitsReload(): boolean {
+    return this.#awaitsReload;
   }
 
   /** The entry's cut, if it takes effect as the next entry: it is the group's next cut, and finds no intent. @internal */
@@ -230,7 +235,7 @@ export class GroupState {
   #beginEntry(index: number): void {
     this.invariants.moveTo(index);
     this.invariants.check(index === this.applied.index, 'entries are applied in order, and once');
-    this.invariants.check(!this.isCut, 'no entry follows a cut before the reload');
+    this.invariants.check(!this.#awaitsReload, 'no entry follows a cut before the reload');
   }
 
   audit(invariants: Invariants): void {
@@ -291,6 +296,9 @@ export class GroupState {
         this.coordination?.history.trimmer.reset(this.#context.revision, 'recovered');
         this.coordination?.tables.indexes.distrustAll(this.#context.revision);
         return { type: 'revision' };
+      case 'counts':
+        if (this.#splits === 0) this.#adopt(logged.counts);
+        return { type: 'revision' };
       case 'cut':
         this.#applyCut(logged);
         return { type: 'revision' };
@@ -314,8 +322,14 @@ export class GroupState {
   #applyCut(command: CutCommand): void {
     this.#cut = this.cutIn({ commands: [command] });
     if (this.#cut === undefined) return mark('split-cut-without-effect');
-    this.#splits += 1;
+    this.#adopt(command.counts);
     this.#context.nextRevision();
+  }
+
+  #adopt(counts: readonly number[]): void {
+    this.#counts.set(counts);
+    this.#splits = splitsAfter(counts);
+    this.#awaitsReload = true;
   }
 
   #applyCommand(
@@ -384,7 +398,6 @@ export class GroupState {
       yield installedRecord(encodeAll((writer) => chainCodec.writeProof(writer, { ...ZERO_BALLOT, configuration })));
     }
     yield* this.machine.recordsAtCut?.(heir) ?? [];
-    yield countsRecord(cut.counts);
   }
 
   /** Checks a record of a replica snapshot. Throws CorruptRecord if it is corrupt. */
@@ -396,7 +409,7 @@ export class GroupState {
 
   /** Whether a replica snapshot or a cut is being stored, so that the storage may already hold another state. */
   get isBeingReplaced(): boolean {
-    return this.#beingReplaced || this.#cut !== undefined;
+    return this.#beingReplaced || this.#awaitsReload;
   }
 
   /** Writes nothing more until `reload`. */

@@ -54,7 +54,7 @@ const sideRules: Record<keyof typeof sideKinds, Rule> = {
 const groupRules: Record<keyof typeof GROUP_RECORD, Rule> = {
   installed: 'left out',
   position: 'copied',
-  counts: 'left out',
+  counts: 'copied',
   session: 'kept',
 };
 

@@ -42,6 +42,7 @@ export const mark = declareMarks('server', [
   'split-cut-without-effect',
   'split-history-of-heir',
   'split-lease-copied',
+  'split-parent-overtaken',
   'split-reply-in-old-session',
   'split-request-early',
   'split-request-outdated',

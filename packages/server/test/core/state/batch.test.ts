@@ -29,6 +29,19 @@ const commands: readonly LoggedCommand[] = [
     ...{ type: 'execute', session: 1, floor: 1, after: 4, principal: 1 },
     commands: encodeCommands([{ sequence: 1, command: put('k', 'v') }]),
   },
+  {
+    ...{ type: 'execute', session: 1, floor: 1, after: 4, principal: 1, splits: 2 },
+    commands: encodeCommands([{ sequence: 2, command: put('k', 'v') }]),
+  },
+  { type: 'counts', counts: [1, 4, 12] },
+  {
+    type: 'cut',
+    counts: [2, 6],
+    members: [
+      [2, 1],
+      [1, 2],
+    ],
+  },
 ];
 
 describe('a batch', () => {

@@ -1,12 +1,13 @@
 /**
  * The groups in which this node must not vote, because it has lost durable state. Its layout may be as stale as its
  * logs, so it starts with all groups. It drops those that it does not host once a linearizable read has shown it the
- * current layout.
+ * current layout. The metadata group needs that read too, because the node may have voted in the groups of a split
+ * that it has not applied yet.
  *
- * State: the groups, and whether such a read is in flight.
+ * State: the groups, whether the metadata group waits only for that read, and whether the read is in flight.
  */
 import type { GroupId, GroupReply, GroupRequest, Layout, NodeId } from '@kvorum/common';
-import { hostsOf } from '@kvorum/common';
+import { hostsOf, METADATA_GROUP } from '@kvorum/common';
 import { layoutIn, layoutRead } from '../../layout/replicated-layout.ts';
 import { learningUnder } from './lost-data.ts';
 
@@ -14,13 +15,14 @@ export interface LearnerHost {
   readonly self: NodeId;
   layout(): Layout;
   submit(request: GroupRequest, onReply: (reply: GroupReply) => void): void;
-  /** The node need not recover in these groups. */
-  onUnhosted(groups: readonly GroupId[]): void;
+  /** The node need not recover in these groups any more. */
+  onLearnt(groups: readonly GroupId[]): void;
 }
 
 export class LearnerGroups {
   readonly #host: LearnerHost;
   #groups: readonly GroupId[];
+  #hasMetadata = false;
   #isReading = false;
 
   constructor(groups: readonly GroupId[], host: LearnerHost) {
@@ -44,20 +46,35 @@ export class LearnerGroups {
     this.#groups = learningUnder(layout, former, this.#groups);
   }
 
+  /** The replica of the metadata group has caught up, and its log is on disk. */
+  onMetadataCaughtUp(): void {
+    this.#hasMetadata = true;
+    this.#readLayout();
+  }
+
   onHeartbeatRound(): void {
-    if (this.#isReading || this.#unhosted(this.#host.layout()).length === 0) return;
+    this.#readLayout();
+  }
+
+  #readLayout(): void {
+    if (this.#isReading || this.#awaitingLayout().length === 0) return;
     this.#isReading = true;
     this.#host.submit(layoutRead, (reply) => {
       this.#isReading = false;
       const current = layoutIn(reply);
       if (current === undefined || current.epoch > this.#host.layout().epoch) return;
-      const unhosted = this.#unhosted(this.#host.layout());
-      this.#groups = this.#groups.filter((id) => !unhosted.includes(id));
-      if (unhosted.length > 0) this.#host.onUnhosted(unhosted);
+      const learnt = this.#awaitingLayout();
+      this.#groups = this.#groups.filter((id) => !learnt.includes(id));
+      if (learnt.length > 0) this.#host.onLearnt(learnt);
     });
   }
 
-  #unhosted({ groups }: Layout): GroupId[] {
-    return this.#groups.filter((id) => groups[id] === undefined || !hostsOf(groups[id]).includes(this.#host.self));
+  /** The groups that only wait for the read of the layout. */
+  #awaitingLayout(): GroupId[] {
+    return this.#groups.filter((id) => {
+      const group = this.#host.layout().groups[id];
+      const isHosted = group !== undefined && hostsOf(group).includes(this.#host.self);
+      return !isHosted || (id === METADATA_GROUP && this.#hasMetadata);
+    });
   }
 }

@@ -56,8 +56,7 @@ export class ReplicaEvents {
   onEvent(group: GroupId, event: ReplicaEvent): void {
     if (event.type === 'applied') return this.#onApplied(group);
     const { measures } = this.#options;
-    const { eventLog, layouts, layoutApplier, liveness, balancer, dispatcher, learning, loop, receiver } =
-      this.#handlers;
+    const { eventLog, layouts, layoutApplier, liveness, balancer, dispatcher, receiver, set } = this.#handlers;
     switch (event.type) {
       case 'leading':
         eventLog.tell(group, event);
@@ -98,13 +97,10 @@ export class ReplicaEvents {
         else eventLog.tell(group, event);
         return;
       case 'learner-done':
-        learning.delete(group);
-        eventLog.tell(group, event);
-        // The entries that the replica received in this step are not durable yet.
-        this.#ports.clock.defer(() => loop.whenCommitted(() => this.#options.onLearnt([group])));
-        return;
+        this.#onLearnerDone(group);
+        break;
       case 'split':
-        this.#handlers.set.onSplit();
+        set.onSplit(group);
         break;
       case 'retention-exceeded':
         measures.retentionExceeded.add(1);
@@ -112,8 +108,7 @@ export class ReplicaEvents {
       case 'snapshot-needed':
         // A transfer that cannot be written would only pin the sender's tables and logs. The leader offers it again.
         if (this.#ports.logStorage.isFull) return;
-        // The snapshot would be refused until the replica has made its cut.
-        if (this.#handlers.set.replicas.get(group)?.cuts?.isWaiting === true) return;
+        if (this.#isHeldUpBySplit(group)) return;
         if (receiver.fetch(group, event.from, event.atLeast)) eventLog.tell(group, event);
         return;
     }
@@ -128,6 +123,21 @@ export class ReplicaEvents {
     eventLog.forget(group);
     watches.closeGroup(group);
     indexSweeper.forget(group);
+  }
+
+  #isHeldUpBySplit(group: GroupId): boolean {
+    const { set, receiver } = this.#handlers;
+    const replica = set.replicas.get(group);
+    return replica !== undefined && set.heirs.isHeldUp(replica, receiver);
+  }
+
+  #onLearnerDone(group: GroupId): void {
+    const { learning, loop } = this.#handlers;
+    const isMetadata = group === METADATA_GROUP;
+    if (!isMetadata) learning.delete(group);
+    const onDurable = (): void => (isMetadata ? learning.onMetadataCaughtUp() : this.#options.onLearnt([group]));
+    // The entries that the replica received in this step are not durable yet.
+    this.#ports.clock.defer(() => loop.whenCommitted(onDurable));
   }
 
   #onApplied(group: GroupId): void {

@@ -20,6 +20,7 @@ import { GroupReplica } from '../../replication/group-replica.ts';
 import type { NodeServices } from '../../replication/node-services.ts';
 import { noServices } from '../../replication/node-services.ts';
 import type { ReadScheduler } from '../../replication/reads/read-scheduler.ts';
+import type { ReplicaSet } from '../../replication/replica-set.ts';
 import { UnknownProtocol } from '../../replication/replication-protocol.ts';
 import type { Shadows } from '../../replication/split/shadows.ts';
 import type { WorkBudget } from '../../replication/work-budget.ts';
@@ -41,6 +42,7 @@ interface FactoryHost {
   readonly loop: NodeLoop;
   readonly memoryGuard: MemoryGuard;
   readonly readScheduler: ReadScheduler;
+  readonly set: Pick<ReplicaSet, 'heirs'>;
   readonly shadows: Shadows;
   readonly watches: WatchHub;
   readonly workBudget: WorkBudget;
@@ -87,7 +89,8 @@ export class ReplicaFactory {
         shouldPaceExpiry: () => diskGuard.shouldPaceDeletes(group),
         spareForHistory: () => diskGuard.spareForHistory(group),
         historyShares: () => this.#countOf(group),
-        prepareCut: (counts) => this.#host.shadows.prepareCut(group, counts),
+        prepareCut: (counts) => this.#prepareCut(group, counts),
+        maySkipTo: (splits) => this.#host.set.heirs.maySkipTo(group, splits),
         header: (downtime) => this.#headerOf(replica, downtime),
         countsDowntime: () => supports(this.#host.layout(), 'downtimeCredits'),
         wallMs: () => clock.wallMs(),
@@ -99,6 +102,12 @@ export class ReplicaFactory {
     balancer.onOpened(replica);
     liveness.onReplicaChanged();
     return replica;
+  }
+
+  #prepareCut(group: GroupId, counts: readonly number[]): boolean {
+    const isReady = this.#host.shadows.prepareCut(group, counts);
+    if (isReady) this.#host.set.heirs.beforeCut(group, counts);
+    return isReady;
   }
 
   /** The services that every group gets. */

@@ -12,6 +12,7 @@ import { answersByGroup } from '../../cluster/peers/heartbeats.ts';
 import type { HeartbeatReplies, PeerLiveness } from '../../cluster/peers/liveness.ts';
 import type { QuietRounds } from '../../cluster/peers/quiet-rounds.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
+import type { ReplicaSet } from '../../replication/replica-set.ts';
 import type { SnapshotReceiver } from '../../replication/transfer/snapshot-receiver.ts';
 import type { DelayNotice } from './delay-notice.ts';
 import type { DiskFitness } from './disk-fitness.ts';
@@ -29,6 +30,7 @@ interface DeliveryHost {
   readonly liveness: PeerLiveness;
   readonly quietRounds: QuietRounds;
   readonly receiver: SnapshotReceiver;
+  readonly set: Pick<ReplicaSet, 'heirs'>;
 }
 
 export class RoundDelivery {
@@ -52,7 +54,7 @@ export class RoundDelivery {
   }
 
   #deliver(replies: HeartbeatReplies, nowMs: number): void {
-    const { self, replicas, liveness, balancer, fitness, disk, receiver, delayNotice } = this.#host;
+    const { self, replicas, liveness, balancer, fitness, disk, receiver, delayNotice, set } = this.#host;
     const roundSeconds = (nowMs - this.#lastRoundMs) / 1000;
     const byGroup = answersByGroup(replies);
     const { delayed } = liveness;
@@ -68,7 +70,7 @@ export class RoundDelivery {
         answers = new Map([...answers].filter(([member]) => member !== unwanted));
       // An elected replica that needs a snapshot or shadows would block its group until it has them, so it lets another
       // member start an election.
-      const lacksState = receiver.isAwaited(group) || replica.cuts?.isWaiting === true;
+      const lacksState = receiver.isAwaited(group) || set.heirs.isHeldUp(replica, receiver);
       const isUnfit = (disk.isBlocked && !disk.leadsReadOnly(replica)) || lacksState;
       replica.onHeartbeatRound(answers, isUnfit, nowMs, delayed, unwanted);
     }

@@ -20,6 +20,7 @@ import { keepsLayoutReadable, storedLayout } from '../../layout/replicated-layou
 import { decodeBatch } from '../../state/batch.ts';
 import type { CutCommand } from '../../state/cut-command.ts';
 import { GroupState } from '../../state/group-state.ts';
+import { storedSplits } from '../../state/stored-counts.ts';
 import type { AppliedStateStorage, StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord, UnknownFormat } from '../../storage/storage-ports.ts';
 import type { ReplicaSeat } from '../replication-protocol.ts';
@@ -46,6 +47,7 @@ export function checkEntry(group: GroupId, payload: Uint8Array): void {
   const { commands } = decodeBatch(payload);
   for (const logged of commands) {
     if (logged.type === 'cut') checkCut(group, logged, commands.length);
+    if (logged.type === 'counts' && group === METADATA_GROUP) throw new DecodeError('counts in the metadata group');
     if (logged.type !== 'execute') continue;
     for (const command = new CommandCursor(logged.commands); command.next();) {
       if (isBasicType(command.type)) checkKey(command);
@@ -97,6 +99,11 @@ export function canLoad(seat: ReplicaSeat, index: number, records: readonly Stat
     const { revision, logMs, leaseMs } = state.applied;
     return state.applied.index === index && index <= INDEX_MAX && Math.max(revision, logMs, leaseMs) <= COUNTER_MAX;
   });
+}
+
+/** The number of splits that a state has passed, from records that `canLoad` has accepted. */
+export function splitsIn(group: GroupId, records: readonly StateRecord[]): number {
+  return storedSplits({ group, storage: storageOf(records) });
 }
 
 function isReadable(read: () => boolean): boolean {

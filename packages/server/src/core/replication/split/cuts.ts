@@ -13,7 +13,8 @@
  */
 import type { ExecuteRequest, Layout, OperationType, Problem } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
-import { splitsOf } from '@kvorum/common/internal';
+import type { Counts } from '@kvorum/common/internal';
+import { countsOf, firstSplitsOf, splitsOf } from '@kvorum/common/internal';
 import { soleCommand } from '../../messages/sole-command.ts';
 import type { Batch } from '../../state/batch.ts';
 import type { CutCommand } from '../../state/cut-command.ts';
@@ -42,6 +43,11 @@ export class Cuts {
     this.#layoutSplits = splitsOf(layout);
   }
 
+  /** Undefined unless the layout has a split. */
+  get layoutCounts(): Counts | undefined {
+    return this.#layout?.formerCounts && countsOf(this.#layout);
+  }
+
   /** Whether the layout has a split that the replica has not applied. */
   get isDue(): boolean {
     return this.#layoutSplits > this.#state.splits;
@@ -68,6 +74,8 @@ export class Cuts {
     const { group, splits, applied, coordination, isBeingReplaced } = this.#state;
     if (!this.isDue || this.#layout === undefined || isBeingReplaced) return undefined;
     if (applied.index < this.#proposesFromIndex || coordination?.intents.size !== 0) return undefined;
+    // A child that a recovery has restarted has yet to apply the entry with its counts.
+    if (firstSplitsOf(countsOf(this.#layout), group) > splits) return undefined;
     return nextCut(this.#layout, group, splits);
   }
 

@@ -35,7 +35,7 @@ export function wireMembership({ ports, options, loop, upcalls }: Wiring) {
     self,
     layout,
     submit: (request, reply) => upcalls.sendToLeader(request, { reply }),
-    onUnhosted: options.onLearnt,
+    onLearnt: options.onLearnt,
   });
 
   const clocks = new ClockWatch(clock, logger, { send });
