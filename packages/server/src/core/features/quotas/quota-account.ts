@@ -14,13 +14,16 @@
  * 6. For a write that uses the slack, the limit is higher by half of the slack. The allowances take the other half.
  * 7. If a limit is set below the use, the slack begins at the lowest use since. A node that starts later does not know
  *    that use, and its slack begins at the limit, so that no restart raises the bound.
+ * 8. After a split, the groups count their keys again. Until all have finished, the use is assumed to be at least what
+ *    it was before, with all that this node has admitted since. Growth that needs the difference is `blocked`.
  *
  * These rules bound the use without a clock. Take the latest survey under which any leader admitted growth. It found
  * the use within the limit plus half of the slack. Every other write was admitted under a survey that began no later,
  * so each group has since added at most one allowance and one request. The allowances of all groups are the other half
  * of the slack.
  *
- * State: the last survey, the last figure of each group, the growth that was admitted since, and the use of rule 7.
+ * State: the last survey, the last figure of each group, the growth that was admitted since, and the uses of rules 7
+ * and 8.
  */
 import type { GroupId } from '@kvorum/common';
 import type { GroupUse, Quota, QuotaStatus, Use } from '@kvorum/common/internal';
@@ -33,6 +36,7 @@ export interface Survey {
   readonly startMs: number;
   readonly isExact: boolean;
   readonly partitions: number;
+  readonly splits: number;
   /** The ballot in which this node led each group when the survey began, and then answered it. */
   readonly ballots: Map<GroupId, number>;
   /** The answer of each group that gave one, by prefix. */
@@ -81,6 +85,9 @@ export class QuotaAccount {
   /** Whether all groups answered the last survey, but one had not finished its first count. */
   #wasCounting = false;
   #lowestUse = noUse();
+  /** The splits under which the last figures were reported. */
+  #splits = 0;
+  #useBeforeRecount: Use | undefined;
   /** Whether the limits have changed, and no exact survey of all groups has found the use of rule 7 yet. */
   hasNewLimits: boolean;
 
@@ -91,8 +98,15 @@ export class QuotaAccount {
   }
 
   get status(): QuotaStatus {
-    const use = [...this.#lastFigures.values()].reduce((sum, figure) => addUse(sum, figure), noUse());
-    return { ...this.#quota, ...use, isEstimate: this.#survey === undefined || this.#incompleteSinceMs !== undefined };
+    return {
+      ...this.#quota,
+      ...this.#lastUse(),
+      isEstimate: this.#survey === undefined || this.#incompleteSinceMs !== undefined,
+    };
+  }
+
+  #lastUse(): Use {
+    return this.#useBeforeRecount ?? [...this.#lastFigures.values()].reduce((sum, use) => addUse(sum, use), noUse());
   }
 
   setQuota(quota: Quota): void {
@@ -140,6 +154,7 @@ export class QuotaAccount {
    */
   charge(group: GroupId, growth: Use): boolean {
     this.#all.charge(growth);
+    if (this.#useBeforeRecount !== undefined) addUse(this.#useBeforeRecount, growth);
     this.#ledgerOf(group).charge(growth);
     return MEASURES.some((measure) => this.#spentShare(group, measure) >= 1 / 2);
   }
@@ -154,6 +169,11 @@ export class QuotaAccount {
   }
 
   onSurveyEnd(survey: Survey, nowMs: number): void {
+    if (survey.splits !== this.#splits) {
+      this.#splits = survey.splits;
+      this.#useBeforeRecount = this.#lastUse();
+      this.#lastFigures.clear();
+    }
     const found = { stored: noUse(), pending: noUse(), unflushed: noUse(), assumed: noUse() };
     let isComplete = true;
     for (let group = 1; group <= survey.partitions; group += 1) {
@@ -168,6 +188,11 @@ export class QuotaAccount {
         const likely = Math.max(share, this.#lastFigures.get(group)?.[measure] ?? 0);
         found.assumed[measure] += Math.max(0, likely - stored[measure]);
       }
+    }
+    if (this.#lastFigures.size === survey.partitions) this.#useBeforeRecount = undefined;
+    for (const measure of MEASURES) {
+      const uncounted = (this.#useBeforeRecount?.[measure] ?? 0) - found.stored[measure];
+      found.assumed[measure] = Math.max(found.assumed[measure], uncounted);
     }
     this.#incompleteSinceMs = isComplete ? undefined : (this.#incompleteSinceMs ?? survey.startMs);
     if (nowMs - (this.#incompleteSinceMs ?? -Infinity) < DISCARDS_FOR_MS) return;

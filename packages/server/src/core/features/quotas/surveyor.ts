@@ -7,7 +7,7 @@
 import type { GroupId, GroupReply, GroupRequest } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
 import type { Quota } from '@kvorum/common/internal';
-import { dataGroups } from '@kvorum/common/internal';
+import { dataGroups, splitsOf } from '@kvorum/common/internal';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { notLeader } from '../../messages/replies.ts';
 import { PrefixIndex } from '../../state/usage/prefix-index.ts';
@@ -77,11 +77,13 @@ export class Surveyor {
   start(isExact: boolean): void {
     if (this.#inFlight !== undefined) return;
     const { clock } = this.#host;
-    const groups = dataGroups(this.#host.layout());
+    const layout = this.#host.layout();
+    const groups = dataGroups(layout);
     const survey = {
       startMs: clock.monotonicMs(),
       isExact,
       partitions: groups.length,
+      splits: splitsOf(layout),
       ballots: new Map(),
       answers: new Map(),
       flushed: new Set<GroupId>(),
@@ -112,7 +114,7 @@ export class Surveyor {
         this.#host.flusher.flushAll(read, group);
       else if (this.#resting.get(group)?.push(read) === undefined) this.#flushForClients(group, [read]);
     };
-    replica.submit({ type: 'revision', group, atLeast: 0 }, { reply });
+    replica.submit({ type: 'revision', group, splits: request.splits, atLeast: 0 }, { reply });
   }
 
   #flushForClients(group: GroupId, reads: readonly (() => void)[]): void {
@@ -136,7 +138,7 @@ export class Surveyor {
       done?.();
     };
     const query = { type: 'quota-use', key: NO_KEY, epoch: 0, isExact } as const;
-    this.#host.sendToLeader({ type: 'read', group, query }, { reply });
+    this.#host.sendToLeader({ type: 'read', group, splits: survey.splits, query }, { reply });
   }
 
   #end(survey: Survey): void {

@@ -8,7 +8,7 @@
  */
 import type { GroupId, GroupReply, Layout } from '@kvorum/common';
 import { groupOfKey, mapKeyToBytes, METADATA_GROUP } from '@kvorum/common';
-import { UNLINKED_NOTES } from '@kvorum/common/internal';
+import { splitsOf, UNLINKED_NOTES } from '@kvorum/common/internal';
 import { nodeRequest, soleOutcome } from '../../messages/sole-command.ts';
 import type { QuotaGuard } from './quota-guard.ts';
 import type { QuotaHost } from './quota-host.ts';
@@ -66,14 +66,16 @@ export class UnlinkedNotes {
   }
 
   #store(note: Note): void {
-    const key = keyOf(note, this.#host.layout());
+    const layout = this.#host.layout();
+    const key = keyOf(note, layout);
     const operations = [{ type: 'put', key, value: new Uint8Array(0), expiry: EXPIRY }] as const;
     const reply = (answer: GroupReply): void => {
       this.#inFlight -= 1;
       if (soleOutcome(answer).type !== 'committed') this.#keep(note);
     };
     this.#inFlight += 1;
-    this.#host.sendToLeader(nodeRequest(note.group, { type: 'atomic', key, checks: [], operations }), { reply });
+    const request = nodeRequest(note.group, { type: 'atomic', key, checks: [], operations });
+    this.#host.sendToLeader({ ...request, splits: splitsOf(layout) }, { reply });
   }
 }
 

@@ -6,7 +6,10 @@ it('admits the decision of a transaction only by a survey that began after it ar
   const account = new QuotaAccount({ prefix: 'q/', keysMax: 100 });
   const use = { prefix: 'q/', isCounted: true, stored: noUse(), pending: noUse() };
   const [ballots, answers] = [new Map([[1, 1]]), new Map([[1, new Map([['q/', use]])]])];
-  account.onSurveyEnd({ startMs: 10, isExact: true, partitions: 1, ballots, answers, flushed: new Set([1]) }, 11);
+  account.onSurveyEnd(
+    { startMs: 10, isExact: true, partitions: 1, splits: 0, ballots, answers, flushed: new Set([1]) },
+    11,
+  );
   const verdicts = [5, 20].map((arrivedMs) => account.judge(1, 1, { keys: 90, bytes: 0 }, arrivedMs, noUse()));
   expect(verdicts).toEqual(['admit', 'wait']);
 });
@@ -16,7 +19,10 @@ function survey(account: QuotaAccount, keys: number): void {
   const use = { prefix: 'q/', isCounted: true, stored: { keys, bytes: 0 }, pending: noUse() };
   const [ballots, answers] = [new Map([[1, 1]]), new Map([[1, new Map([['q/', use]])]])];
   account.onSurveyStart();
-  account.onSurveyEnd({ startMs: 10, isExact: true, partitions: 1, ballots, answers, flushed: new Set([1]) }, 11);
+  account.onSurveyEnd(
+    { startMs: 10, isExact: true, partitions: 1, splits: 0, ballots, answers, flushed: new Set([1]) },
+    11,
+  );
 }
 
 /** The most keys that one write may add. */
@@ -48,4 +54,25 @@ it('begins the slack at the lowest use since a limit was set below it, unless th
   expect(rooms).toEqual([5000, 3000, 5000, 0]);
   survey(started, 50_000);
   expect(roomIn(started, true)).toBe(0);
+});
+
+it('assumes the use from before a split until every group has counted its keys again', () => {
+  const account = new QuotaAccount({ prefix: 'q/', keysMax: 100 });
+  const recount = (nowMs: number, isCounted: boolean, keys: number[]): void => {
+    const useOf = (at: number) => ({
+      prefix: 'q/',
+      isCounted: isCounted || at === 0,
+      stored: { keys: keys[at], bytes: 0 },
+      pending: noUse(),
+    });
+    const answers = new Map([1, 2].map((group, at) => [group, new Map([['q/', useOf(at)]])]));
+    const [ballots, flushed] = [new Map([[1, 1]]), new Set([1, 2])];
+    account.onSurveyStart();
+    account.onSurveyEnd({ startMs: 10, isExact: true, partitions: 2, splits: 1, ballots, answers, flushed }, nowMs);
+  };
+  survey(account, 90);
+  recount(5000, false, [40, 5]);
+  expect([roomIn(account, false), account.status.keys]).toEqual([10, 90]);
+  recount(6000, true, [40, 30]);
+  expect([roomIn(account, false), account.status.keys]).toEqual([30, 70]);
 });
