@@ -16,7 +16,7 @@ export async function registrationOf(client: Client, bucket: object): Promise<{ 
   const source = await KeySource.open(client.context(), {});
   const [states, marked] = [new Set<string>(), new Set<string>()];
   for (const index of indexesOf(bucket).all)
-    for (const group of await client.context().dataGroups({})) {
+    for (const { group } of await client.context().dataGroups({})) {
       const { state, marks } = await readMarks(source, index, group, 0);
       states.add(state === undefined ? 'absent' : state.isVerified ? 'verified' : 'registered');
       for (const { record } of marks) marked.add(index.format.shortKey(Buffer.from(record).toString()));

@@ -297,10 +297,11 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     if (indexes === undefined) return result;
     const progress = 'the records were deleted, and a repeat or reindex() deletes their index entries';
     const { signal, timeoutMs, onServed } = options;
-    await afterWrite(progress, async () => {
-      const source = await KeySource.open(this.#scope.context, { signal, timeoutMs, onServed });
-      await Promise.all(indexes.all.map((index) => deleteUnlistedEntries(source, index)));
-    });
+    const deleteEntries = (source: KeySource) =>
+      Promise.all(indexes.all.map((index) => deleteUnlistedEntries(source, index)));
+    await afterWrite(progress, () =>
+      KeySource.use(this.#scope.context, { signal, timeoutMs, onServed }, deleteEntries),
+    );
     return result;
   }
 

@@ -1,6 +1,5 @@
 /** Writes through a bucket cover its indexes, respect the unique values of unaware writers, and need few requests. */
 import { groupOfKey } from '@kvorum/common';
-import { dataGroups } from '@kvorum/common/internal';
 import { describe, expect, it, vi } from 'vitest';
 import type { Client } from '../../src/index.ts';
 import { createIdempotencyKey } from '../../src/index.ts';
@@ -20,11 +19,8 @@ async function marksOf(bucket: string): Promise<{ ever: number; records: string[
   const keys = await collect(client.keys({ prefix: `${bucket}#index#` }));
   const marks = { ever: 0, records: [] as string[] };
   for (const { key } of keys.filter(({ keyText }) => /#index#[nu][^,]*,$/.test(keyText)))
-    for (const group of dataGroups(context.core.layout)) {
-      const { reply } = await context.submit({ type: 'index-marks', key, after: 0 }, {}, undefined, {
-        group,
-        splits: 0,
-      });
+    for (const address of await context.dataGroups({})) {
+      const { reply } = await context.submit({ type: 'index-marks', key, after: 0 }, {}, undefined, address);
       marks.ever += reply.state.newestMark;
       for (const { record } of reply.marks) marks.records.push(`${Buffer.from(record)}`.slice(bucket.length + 1));
     }
@@ -185,9 +181,10 @@ describe('a bucket in several partitions', () => {
       await users.touch(holder, HOUR_MS);
       expect((await client.delete(entry)).existed).toBe(true);
     };
-    context.submit = async (operation, options, level, group) => {
+    context.submit = async (operation, options, level, address) => {
+      const group = address?.group;
       if (operation.type === 'index-marks' && group === groupOf(`raced/${holder}`)) await (race ??= repairAndDestroy());
-      const reply = submit(operation, options, level, group);
+      const reply = submit(operation, options, level, address);
       if (operation.type.startsWith('index-') && group === groupOf(entry)) early.push(reply);
       return reply;
     };
@@ -218,9 +215,10 @@ describe('a bucket in several partitions', () => {
       await expect(users.reindex()).rejects.toMatchObject({ duplicates: [{ key: duplicate }] });
       await users.delete('thief');
     };
-    context.submit = async (operation, callOptions, level, group) => {
+    context.submit = async (operation, callOptions, level, address) => {
+      const group = address?.group;
       if (operation.type === 'index-marks' && group === groupOf(entry)) await (race ??= repair());
-      const reply = submit(operation, callOptions, level, group);
+      const reply = submit(operation, callOptions, level, address);
       if (operation.type === 'index-marks' && group === groupOf(`moved/${duplicate}`)) early.push(reply);
       return reply;
     };

@@ -33,8 +33,9 @@ interface OrphanStep {
 /** @internal */
 export type IndexCheck =
   /**
-   * In the group of `key`, the index is verified, has this `since`, and its `newestMark` is at most `settled`. An
-   * undefined field sets no condition. A failure reports the version 0 and no value.
+   * In the group of `key`, the index is verified, has this `since`, and its `newestMark` is at most `settled`. The
+   * group has had this many `splits`, since a further one may leave marks in other groups. An undefined field sets no
+   * condition. A failure reports the version 0 and no value.
    */
   | {
       readonly type: 'index';
@@ -42,6 +43,7 @@ export type IndexCheck =
       readonly marker: Uint8Array;
       readonly since: Version | undefined;
       readonly settled: number | undefined;
+      readonly splits?: number | undefined;
     }
   /** The orphan exists, its record has no mark of its own, and the group has no unfinished restore. */
   | ({ readonly type: 'orphan' } & OrphanStep)
@@ -93,7 +95,8 @@ export function writeIndexStep(writer: Writer, step: IndexStep): void {
   switch (step.type) {
     case 'index':
       writeOptionalUint(writer.bytes(step.marker), step.since);
-      return writeOptionalUint(writer, step.settled);
+      writeOptionalUint(writer, step.settled);
+      return writeOptionalUint(writer, step.splits);
     case 'cover':
       return writeCoverage(writer, step);
     case 'mark':
@@ -113,7 +116,8 @@ export function writeIndexStep(writer: Writer, step: IndexStep): void {
 export function readIndexCheck(reader: Reader, type: IndexCheck['type'], key: Uint8Array): IndexCheck {
   const marker = readKey(reader);
   if (type !== 'index') return { type, key, marker, entry: readKey(reader) };
-  return { type, key, marker, since: readOptionalUint(reader), settled: readOptionalUint(reader) };
+  const [since, settled, splits] = [readOptionalUint(reader), readOptionalUint(reader), readOptionalUint(reader)];
+  return { type, key, marker, since, settled, splits };
 }
 
 /** @internal */
@@ -175,7 +179,8 @@ export function indexStepProblem(step: IndexStep, limits: KeyLimits): Problem | 
       return (
         markerProblem(marker, limits) ??
         numberProblem('a revision', step.since ?? 0) ??
-        numberProblem('the number of a mark', step.settled ?? 0)
+        numberProblem('the number of a mark', step.settled ?? 0) ??
+        numberProblem('the number of splits', step.splits ?? 0)
       );
     case 'unmark':
       return (

@@ -1,6 +1,7 @@
 /** Finds the record that has a value in a unique index. Stateless. */
 import type { BucketResult } from '../buckets/buckets.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
+import { repeatAfterSplit } from '../../calls/across-splits.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions } from '../../calls/key-value.ts';
 import { badRequest } from '../../calls/options/arguments.ts';
@@ -16,15 +17,19 @@ export function uniqueEntryKey(index: StoredIndex, value: unknown, remedy: strin
   return index.entryKey(index.encodeArgument('the value', value));
 }
 
-/** A confirmed entry needs no settling, because its record is the value's first holder. */
-export async function findHolder<Output>(
+export function findHolder<Output>(
   context: ClientContext,
   index: StoredIndex<Output>,
   entryKey: string,
   options: GetManyOptions,
   onRead?: OnRead,
 ): Promise<Holder<Output>> {
-  const lookUp = await LookUp.open(context, index, (key) => key === entryKey, options, onRead);
+  const wants = (key: string): boolean => key === entryKey;
+  return repeatAfterSplit(async () => holderOf(await LookUp.open(context, index, wants, options, onRead), entryKey));
+}
+
+/** A confirmed entry needs no settling, because its record is the value's first holder. Closes the look-up. */
+async function holderOf<Output>(lookUp: LookUp<Output>, entryKey: string): Promise<Holder<Output>> {
   try {
     let named = await followEntry(lookUp, entryKey);
     if (isValid(named)) {

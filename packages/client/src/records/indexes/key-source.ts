@@ -4,9 +4,10 @@ import type { Answer, GroupId, KeyLifetime, Layout, Query, ScanDetail, Versioned
 import { groupsOfPrefix } from '@kvorum/common';
 import { isIndexKey } from '@kvorum/common/internal';
 import type { BucketFormat } from '../buckets/bucket-format.ts';
+import { repeatAfterSplit } from '../../calls/across-splits.ts';
 import { storedResult, textDecoder, unexpected } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
-import type { GetManyOptions, ServedBy } from '../../calls/key-value.ts';
+import type { CallOptions, GetManyOptions, ServedBy } from '../../calls/key-value.ts';
 import { keyBytes, keyRange } from '../../calls/options/arguments.ts';
 import type { Answered, Source } from '../../keys/reads/range-reads.ts';
 import { sourceOf } from '../../keys/reads/range-reads.ts';
@@ -40,6 +41,15 @@ export class KeySource {
   /** A source with the option `snapshot` must be released. */
   static async open(context: ClientContext, options: GetManyOptions): Promise<KeySource> {
     return new KeySource(context, options, await sourceOf(context, options));
+  }
+
+  /** Runs the work with a new source, and again with another one if a split has outdated its groups. */
+  static use<Result>(
+    context: ClientContext,
+    options: CallOptions,
+    work: (source: KeySource) => Promise<Result>,
+  ): Promise<Result> {
+    return repeatAfterSplit(async () => work(await KeySource.open(context, options)));
   }
 
   private constructor(context: ClientContext, options: GetManyOptions, source: Source) {

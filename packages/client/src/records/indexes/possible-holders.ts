@@ -6,9 +6,10 @@
  */
 import { groupOfKey } from '@kvorum/common';
 import { supports } from '@kvorum/common/internal';
+import { repeatAfterSplit } from '../../calls/across-splits.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { BucketIndexes } from './bucket-indexes.ts';
-import type { KeySource } from './key-source.ts';
+import { KeySource } from './key-source.ts';
 import type { Lead } from './look-up.ts';
 import { LookUp } from './look-up.ts';
 import { saysBuilt } from './markers.ts';
@@ -39,10 +40,11 @@ export async function prepareToAdd(
 ): Promise<PossibleHolders> {
   const { context, layout, options } = source;
   const mustSettle = index.isUnique && entryKeys.size > 0 && supports(layout, 'indexes');
-  const settled = mustSettle ? await settle(source, index, entryKeys) : undefined;
+  const settled = mustSettle ? await repeatAfterSplit(() => settle(source, index, entryKeys)) : undefined;
   const inBuiltIndex: PossibleHolders = (entryKey) => settled?.holders.get(entryKey) ?? [];
   // Only a built index is verified.
-  if (settled?.isVerified ?? (await isVerifiedAtMarker(source, index))) return inBuiltIndex;
+  if (settled?.isVerified ?? (await KeySource.use(context, options, (fresh) => isVerifiedAtMarker(fresh, index))))
+    return inBuiltIndex;
   if (saysBuilt(await source.get(index.marker))) {
     for (const each of indexes.all) migrate(context, each);
     return inBuiltIndex;

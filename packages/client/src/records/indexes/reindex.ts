@@ -22,8 +22,15 @@ export async function reindex(
     throw badArgument('onProgress must be a function', onProgress);
   const call = { signal, timeoutMs, onServed };
   await currentLayout(context, await layoutWithLog(context, 'indexes', call), call, 'indexes');
-  const source = await KeySource.open(context, call);
+  return KeySource.use(context, call, (source) => buildAndDrop(source, indexes, drop, onProgress));
+}
 
+async function buildAndDrop(
+  source: KeySource,
+  indexes: BucketIndexes,
+  drop: readonly string[],
+  onProgress: ReindexOptions['onProgress'],
+): Promise<ReindexResult> {
   const { all, format } = indexes;
   const builds = await Promise.all(all.map((index) => IndexBuild.begin(source, index)));
   const records = await runBuilds(source, builds, { onProgress, onInvalid: (error) => format.skip(error) });

@@ -20,7 +20,7 @@ import { warnOfDuplicate } from './index-warnings.ts';
 import type { Lead } from './look-up.ts';
 import { leadOf, LookUp } from './look-up.ts';
 import type { StoredIndex } from './stored-index.ts';
-import { addressesOf } from '../../core/routing/addresses.ts';
+import { addressesOf, GroupSplitError } from '../../core/routing/addresses.ts';
 
 /** The most records that a scan reads at once. */
 const READS_AT_ONCE = 64;
@@ -49,31 +49,39 @@ interface Ranked<Output> extends Omit<Match<Output>, 'cursor'> {
   readonly rank: string;
 }
 
+/** A look-up knows the marks of its own groups only, so after a split a new one continues behind the last match. */
 export async function* scanIndex<Output>(
   context: ClientContext,
   index: StoredIndex<Output>,
   scan: IndexScan,
   options: GetManyOptions,
 ): AsyncGenerator<Match<Output>, void, undefined> {
-  const span = intersection(scan.span, spanAfter(scan.cursor, scan.reverse === true));
-  const positions = positionsIn(index, span);
-  const lookUp = await LookUp.open(context, index, (_, position) => includes(positions, position), options);
-  try {
-    if (span.from >= span.to) return void (await lookUp.checkBuilt());
-    const yielded = new Set<string>();
-    for await (const leads of batchesOf(index, leadsIn(lookUp, positions, scan), scan.likelyMatches)) {
-      lookUp.reportMissingEntries(leads);
-      // A record with many values has as many leads, and each confirmation computes all of its positions.
-      const open = leads.filter(({ key }) => !yielded.has(key));
-      for (const match of await matchesOf(lookUp, open, scan, span)) {
-        if (yielded.has(match.key)) continue;
-        yielded.add(match.key);
-        lookUp.source.keepAlive();
-        yield match;
+  const yielded = new Set<string>();
+  for (let { cursor } = scan; ;) {
+    const span = intersection(scan.span, spanAfter(cursor, scan.reverse === true));
+    const positions = positionsIn(index, span);
+    const lookUp = await LookUp.open(context, index, (_, position) => includes(positions, position), options);
+    try {
+      if (span.from >= span.to) return void (await lookUp.checkBuilt());
+      for await (const leads of batchesOf(index, leadsIn(lookUp, positions, scan), scan.likelyMatches)) {
+        lookUp.reportMissingEntries(leads);
+        // A record with many values has as many leads, and each confirmation computes all of its positions.
+        const open = leads.filter(({ key }) => !yielded.has(key));
+        for (const match of await matchesOf(lookUp, open, scan, span)) {
+          if (yielded.has(match.key)) continue;
+          yielded.add(match.key);
+          // The entry of an invalid record may not tell its exact position.
+          if (!(match.record instanceof InvalidValueError)) ({ cursor } = match);
+          lookUp.source.keepAlive();
+          yield match;
+        }
       }
+      return;
+    } catch (error) {
+      if (!(error instanceof GroupSplitError) || options.snapshot === true) throw error;
+    } finally {
+      lookUp.close();
     }
-  } finally {
-    lookUp.close();
   }
 }
 

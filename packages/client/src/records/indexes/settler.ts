@@ -16,6 +16,7 @@ import type { GroupId, KvorumError } from '@kvorum/common';
 import type { IndexState } from '@kvorum/common/internal';
 import { deadlineMissed } from '../../core/steps/errors.ts';
 import { setDeadline, waiting } from '../../core/steps/steps.ts';
+import { repeatAfterSplit } from '../../calls/across-splits.ts';
 import { toPromise } from '../../calls/boundary/bridge.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
@@ -133,7 +134,7 @@ export class Settler {
       this.#queued.clear();
       const [first] = this.#served;
       try {
-        await this.#round(first?.index ?? index);
+        await repeatAfterSplit(() => this.#round(first?.index ?? index));
       } catch (error) {
         this.#isStuck = true;
         for (const { finish } of this.#served) finish({ error });

@@ -39,7 +39,7 @@ export class UnbuiltIndex {
 
   /** Returns whether the index is built now. */
   buildIfEmpty(options: CallOptions): Promise<boolean> {
-    this.#emptyCheck ??= this.#buildIfEmpty()
+    this.#emptyCheck ??= KeySource.use(this.#context, {}, (source) => this.#buildIfEmpty(source))
       .catch(throwAsNotApplied)
       .finally(() => (this.#emptyCheck = undefined));
     return this.#await(this.#emptyCheck, options);
@@ -55,8 +55,7 @@ export class UnbuiltIndex {
   }
 
   /** The build is a whole run, which also finds what unaware writers have written before the registration. */
-  async #buildIfEmpty(): Promise<boolean> {
-    const source = await KeySource.open(this.#context, {});
+  async #buildIfEmpty(source: KeySource): Promise<boolean> {
     if (await hasNoRecords(source, this.#index)) await runBuilds(source, [await IndexBuild.begin(source, this.#index)]);
     return saysBuilt(await source.get(this.#index.marker));
   }

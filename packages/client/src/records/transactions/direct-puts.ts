@@ -2,6 +2,7 @@
  * Plans the *direct put* of a record: one command that writes the record and its entries without a read. It needs a
  * bucket within one partition. Its checks stand in for the reads of a transaction:
  * - Each index is built and verified, so the servers release the old entries.
+ * - No split has divided the bucket.
  * - Each unique entry is absent or names the record.
  * - No record has been marked in a unique index since the client settled it.
  *
@@ -11,6 +12,7 @@
 import type { AtomicCommand, GroupId, Layout, TransactionCheck, TransactionOperation } from '@kvorum/common';
 import { encodeUtf8, groupsOfPrefix } from '@kvorum/common';
 import type { Coverage } from '@kvorum/common/internal';
+import { splitsOf } from '@kvorum/common/internal';
 import { hasLog } from '../../core/data-path/admission.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
@@ -50,10 +52,15 @@ export class DirectPuts {
     const layout = this.#context.core.layout ?? (await this.#context.ready(options));
     const group = this.#onlyGroupIn(layout);
     if (group === undefined || !canCover(layout, key)) return undefined;
-    if (this.#rejections >= REJECTIONS_MAX && !(await this.#wouldPass(group, options))) return undefined;
+    if (
+      this.#rejections >= REJECTIONS_MAX &&
+      !(await KeySource.use(this.#context, options, (source) => this.#wouldPass(source, group)))
+    )
+      return undefined;
 
     const targets = await entriesOfValue(this.#indexes, key, write.value);
     const expiry = entryExpiry(ttlMsOf(write.expiry));
+    const splits = splitsOf(layout);
     const checks: TransactionCheck[] = [];
     const covers: Coverage[] = [];
     const entryPuts: TransactionOperation[] = [];
@@ -64,7 +71,8 @@ export class DirectPuts {
       const { marker, entries } = coverage;
       // A client that has not settled yet can rely on an index that has never had a mark.
       const { since, newestMark = 0 } = known?.stateOf(group) ?? {};
-      checks.push(isBuiltCheck(marker), { type: 'index', key: write.key, marker, since, settled: known && newestMark });
+      const settled = known && newestMark;
+      checks.push(isBuiltCheck(marker), { type: 'index', key: write.key, marker, since, settled, splits });
       covers.push(coverage);
       for (const entry of entries) {
         if (index.isUnique) checks.push({ type: 'absent-or-value', key: entry, value: encodeUtf8(key) });
@@ -83,8 +91,7 @@ export class DirectPuts {
     return groups.length === 1 && hasLog(layout) ? groups[0] : undefined;
   }
 
-  async #wouldPass(group: GroupId, options: CallOptions): Promise<boolean> {
-    const source = await KeySource.open(this.#context, options);
+  async #wouldPass(source: KeySource, group: GroupId): Promise<boolean> {
     const passes = async (index: StoredIndex): Promise<boolean> => {
       const [marker, state] = await Promise.all([source.get(index.marker), readState(source, index, group)]);
       if (!saysBuilt(marker)) return false;

@@ -11,6 +11,7 @@
 import type { CancelTimer, GroupReply, GroupRequest } from '@kvorum/common';
 import { encodeCommands } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
+import { splitsOf } from '@kvorum/common/internal';
 import { nodeRequest, soleOutcome } from '../../messages/sole-command.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
@@ -26,6 +27,8 @@ export class GroupSweep {
   readonly #host: SweepHost;
   readonly #replica: GroupReplica;
   readonly #term: number;
+  /** A pass relies on one division of the keys, so a split ends the sweep. */
+  readonly #splits: number;
   readonly #tables: CoordinationView;
   readonly #indexes: CoordinationView['indexes'];
   readonly #nextSequence: () => number;
@@ -43,6 +46,7 @@ export class GroupSweep {
     this.#host = host;
     this.#replica = replica;
     this.#term = replica.term.number;
+    this.#splits = splitsOf(host.layout());
     this.#tables = tables;
     this.#indexes = tables.indexes;
     this.#nextSequence = nextSequence;
@@ -53,7 +57,8 @@ export class GroupSweep {
   get isCurrent(): boolean {
     const replica = this.#replica;
     const isOpen = !this.#isStopped && this.#host.replicas.get(replica.group) === replica;
-    return isOpen && replica.term.number === this.#term && this.#tables.indexes === this.#indexes;
+    const hasSameKeys = this.#tables.indexes === this.#indexes && splitsOf(this.#host.layout()) === this.#splits;
+    return isOpen && replica.term.number === this.#term && hasSameKeys;
   }
 
   /** Rule 1. */
@@ -128,7 +133,7 @@ export class GroupSweep {
         left -= 1;
         if (left === 0) this.#later(0, () => (replies.some(isRefusal) ? this.#abandon() : done(replies)));
       };
-      this.#host.sendToLeader(request, { reply });
+      this.#host.sendToLeader({ ...request, splits: this.#splits }, { reply });
     }
   }
 

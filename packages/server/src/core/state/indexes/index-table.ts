@@ -14,6 +14,7 @@ import type { GroupStorage } from '../side-records.ts';
 import { flushAll } from '../side-records.ts';
 import type { Heir } from '../division.ts';
 import type { Table } from '../state-machine.ts';
+import { storedSplits } from '../stored-counts.ts';
 import type { Orphan } from './index-records.ts';
 import { backlogOf, IndexRecords } from './index-records.ts';
 import type { NewRegistration, RegisteredIndex, Registration, Role } from './registration-table.ts';
@@ -33,12 +34,15 @@ export type IndexView = IndexReader &
 const CLEANED_RECORDS_MAX = 1000;
 
 export class IndexTable implements Table, IndexReader {
+  /** The number of splits that the group has passed. */
+  readonly splits: number;
   readonly #registrations: RegistrationTable;
   readonly #records: IndexRecords;
   readonly #backlog = { marks: 0, orphans: 0 };
   #changes = 0;
 
   constructor(place: GroupStorage, cache: RecordCache) {
+    this.splits = storedSplits(place);
     this.#registrations = new RegistrationTable(place);
     this.#records = IndexRecords.load(place, cache);
     for (const registration of this.registrations) this.#addToBacklog(registration, 1);
