@@ -1,6 +1,6 @@
 /**
- * Joins the renewals of one turn into one command per group address and 1,000 leases, or fewer if their parts may not fit
- * into one reply.
+ * Joins the renewals of one turn into one command per group address and 1,000 leases, or fewer if their parts may
+ * not fit into one reply.
  *
  * State: the renewals that wait for the end of the turn. Invariants: each renewal completes once, by its own timeout; a
  * group that does not answer delays only its own renewals.
