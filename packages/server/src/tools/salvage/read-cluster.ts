@@ -7,7 +7,7 @@
 import type { GroupId, GroupLayout, Layout } from '@kvorum/common';
 import { bytesToMapKey, METADATA_GROUP } from '@kvorum/common';
 import type { TokenSet } from '@kvorum/common/internal';
-import { linkOf } from '@kvorum/common/internal';
+import { ancestorOf, countsOf, firstSplitsOf, linkOf } from '@kvorum/common/internal';
 import { appliedTable } from '../../core/node/access/replicated-table.ts';
 import { storedLayout } from '../../core/layout/replicated-layout.ts';
 import type { Damage } from './damage.ts';
@@ -39,7 +39,6 @@ export async function readCluster(
   allowPartial: boolean,
 ): Promise<ClusterData> {
   const all = survivors.flatMap(({ replicas }) => replicas);
-  const whole = all.filter(({ isFragment }) => !isFragment);
   const passedOver: Pick<Replica, 'group' | 'directory'>[] = [];
 
   /** Tries the group's states, newest first, until `read` meets no corruption. Each gets the newest log if it fits. */
@@ -68,10 +67,14 @@ export async function readCluster(
   }
 
   const cached = newestLayout(survivors, damage);
-  const metadata = await readNewest(cached.groups[METADATA_GROUP] as GroupLayout, whole, (replica, isComplete) => {
-    const { state } = replay(replica);
-    return { layout: storedLayout(state), tokens: appliedTable(state), isComplete };
-  });
+  const metadata = await readNewest(
+    cached.groups[METADATA_GROUP] as GroupLayout,
+    all.filter(isWhole),
+    (replica, isComplete) => {
+      const { state } = replay(replica);
+      return { layout: storedLayout(state), tokens: appliedTable(state), isComplete };
+    },
+  );
   const layout = metadata?.layout !== undefined && metadata.layout.epoch > cached.epoch ? metadata.layout : cached;
   const partitions = layout.groups.filter(({ id }) => id !== METADATA_GROUP);
   const groups = new Map<GroupId, ReplayedGroup>();
@@ -85,14 +88,48 @@ export async function readCluster(
       for (const { records } of replayed.marks()) await pace(`checking ${records.length} marks of group ${group.id}`);
       return replayed;
     };
-    let chosen = await readNewest(group, whole, (replica, isComplete) =>
-      check(new ReplayedGroup(replica, isComplete ? 'complete' : 'intact')),
-    );
-    if (allowPartial)
-      chosen ??= await readNewest(group, all, (replica) => check(new ReplayedGroup(replica, 'damaged')));
+    const wanted = { group: group.id, layout };
+    const sources = sourcesOf(layout, group, all);
+    let chosen: ReplayedGroup | undefined;
+    for (const { source, replicas, canBeComplete } of sources)
+      chosen ??= await readNewest(source, replicas.filter(isWhole), (replica, isComplete) =>
+        check(new ReplayedGroup(replica, wanted, isComplete && canBeComplete ? 'complete' : 'intact')),
+      );
+    for (const { source, replicas } of allowPartial ? sources : [])
+      chosen ??= await readNewest(source, replicas, (replica) => check(new ReplayedGroup(replica, wanted, 'damaged')));
     if (chosen !== undefined) groups.set(group.id, chosen);
   }
   return { layout, metadata, groups, passedOver, links };
+}
+
+function isWhole({ isFragment }: Replica): boolean {
+  return !isFragment;
+}
+
+/** A group whose replicas can supply the keys of another, or its own. */
+interface Source {
+  readonly source: GroupLayout;
+  readonly replicas: readonly Replica[];
+  /** Whether the wanted group has acknowledged no write that a complete replica of the source lacks. */
+  readonly canBeComplete: boolean;
+}
+
+/**
+ * The group itself, and then its ancestors with their replicas from before its cut, nearest first. A child can have
+ * acknowledged a write only if a quorum of its first members has stored that cut.
+ */
+function sourcesOf(layout: Layout, group: GroupLayout, all: readonly Replica[]): Source[] {
+  const counts = countsOf(layout);
+  const sources: Source[] = [{ source: group, replicas: all, canBeComplete: true }];
+  const isUnused = group.configuration === 1 && !all.some((replica) => replica.group === group.id);
+  for (let splits = firstSplitsOf(counts, group.id) - 1; splits >= 0;) {
+    const ancestor = ancestorOf(counts, group.id, splits);
+    const replicas = all.filter((replica) => replica.group === ancestor && replica.splits <= splits);
+    const isParent = sources.length === 1;
+    sources.push({ source: layout.groups[ancestor] as GroupLayout, replicas, canBeComplete: isUnused && isParent });
+    splits = firstSplitsOf(counts, ancestor) - 1;
+  }
+  return sources;
 }
 
 async function findLinks(

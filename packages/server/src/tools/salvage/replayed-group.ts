@@ -1,7 +1,13 @@
-/** A replica after its accepted log. State: a view of its stored state, under the replayed changes in memory. */
+/**
+ * A group's data, from a replica after its accepted log. A replica that has not made every split holds the keys of
+ * other groups too, which are left out.
+ *
+ * State: a view of the replica's stored state, under the replayed changes in memory.
+ */
 import type { BackupEntry } from '@kvorum/client/core';
 import type { SavedMarks } from '@kvorum/client/internal';
 import type { GroupId, KeyRange, Version } from '@kvorum/common';
+import { groupOfKey } from '@kvorum/common';
 import type { HistoryPolicy } from '@kvorum/common/internal';
 import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import { allKeys } from '../../adapters/storage/lsm-tree/sorted-table.ts';
@@ -16,6 +22,7 @@ import { RestoreTable } from '../../core/state/key-value/restore-table.ts';
 import type { GroupStorage } from '../../core/state/side-records.ts';
 import type { PinnedTables } from '../../core/state/tables.ts';
 import { ReadableState } from './readable-state.ts';
+import type { Wanted } from './replay.ts';
 import { replay, replayUntilDamage } from './replay.ts';
 import type { Replica } from './replicas.ts';
 
@@ -45,35 +52,42 @@ export class ReplayedGroup {
   readonly historyPolicy: HistoryPolicy | undefined;
   /** The leader's wall-clock time at the last entry; 0 if the entries record none. */
   readonly wallMs: number;
+  readonly #wanted: Wanted;
   readonly #logMs: number;
   readonly #readable: ReadableState | undefined;
   readonly #unreplayed: Pick<Unreadable, 'logEntries' | 'isPositionLost'>;
 
-  constructor(replica: Replica, condition: Condition) {
-    const { group, appliedIndex, tail } = replica;
-    const replayed = condition === 'damaged' ? replayUntilDamage(replica) : replay(replica);
+  constructor(replica: Replica, wanted: Wanted, condition: Condition) {
+    const { group, tail } = replica;
+    const replayed = condition === 'damaged' ? replayUntilDamage(replica) : replay(replica, wanted);
+    this.#wanted = wanted;
     this.#readable = condition === 'damaged' ? new ReadableState(replica.storage) : undefined;
-    const storage = this.#readable ?? replica.storage;
+    const storage = this.#readable ?? replayed?.storage ?? replica.storage;
     // The storage never changes, so it is its own pin.
     const pin = { get: storage.get.bind(storage), snapshot: storage.snapshot.bind(storage), close: () => undefined };
     const applied = replayed?.state.applied ?? storedApplied(group, storage);
     const restore = replayed ? replayed.machine.restoreVersion : new RestoreTable({ group, storage }).marker;
     const isPositionLost = replayed === undefined && applied.index === 0;
     this.directory = replica.directory;
-    this.isComplete = condition === 'complete';
+    this.isComplete = condition === 'complete' && replayed?.unreplayed === 0;
     this.hasUnfinishedRestore = restore !== undefined;
     this.tables = replayed?.machine.pin(pin) ?? storedTables({ group, storage });
     this.historyPolicy = replayed?.machine.history.view.policy;
     this.wallMs = replayed?.machine.history.table.summary.header.wallMs ?? 0;
     this.#logMs = applied.logMs;
-    this.#unreplayed = { logEntries: appliedIndex + tail.length - applied.index, isPositionLost };
+    this.#unreplayed = { logEntries: replayed?.unreplayed ?? tail.length, isPositionLost };
     this.revision = isPositionLost ? this.#highestVersion() : applied.revision;
   }
 
   /** Returns what `entries` has left out; undefined for an intact replica. */
   unreadable(): Unreadable | undefined {
-    const { group, keys } = this.tables;
-    return this.#readable && { group, ...this.#readable.lossesOf(keys), ...this.#unreplayed };
+    if (this.#readable === undefined) return undefined;
+    const { keys, ranges } = this.#readable.lossesOf(this.tables.keys);
+    return { group: this.#wanted.group, keys: keys.filter((key) => this.holds(key)), ranges, ...this.#unreplayed };
+  }
+
+  holds(key: Uint8Array): boolean {
+    return groupOfKey(this.#wanted.layout, key) === this.#wanted.group;
   }
 
   /** The value that a backup has for the key. */
@@ -86,7 +100,7 @@ export class ReplayedGroup {
   *entries(): Iterable<BackupEntry> {
     for (const range of [allKeys, SAVED_HIDDEN_KEYS]) {
       for (const record of this.tables.keys.scan(range, false)) {
-        if (!this.#isSaved(record)) continue;
+        if (!this.#isSaved(record) || !this.holds(record.key)) continue;
         const { key, version, value } = record;
         const expiresInMs = this.remainingMs(record);
         yield expiresInMs === undefined ? { key, version, value } : { key, version, value, expiresInMs };
@@ -100,7 +114,8 @@ export class ReplayedGroup {
     for (const index of indexes.registrations) {
       for (let after: number | undefined = 0; after !== undefined;) {
         const { marks, next } = indexes.marksAfter(index, after);
-        if (marks.length > 0) yield { marker: index.marker, records: marks.map(({ record }) => record) };
+        const records = marks.filter(({ changedKey }) => this.holds(changedKey)).map(({ record }) => record);
+        if (records.length > 0) yield { marker: index.marker, records };
         after = next;
       }
     }

@@ -11,6 +11,8 @@ export interface Replica {
   readonly directory: string;
   readonly node: NodeId;
   readonly storage: SalvageableState;
+  /** The number of splits that the stored state has made. */
+  readonly splits: number;
   /** The number of entries in the stored state. All of them are decided. */
   readonly appliedIndex: number;
   /** The last of those entries, as far as the log still has them. */

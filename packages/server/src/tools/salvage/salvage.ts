@@ -12,6 +12,7 @@
  *    decided, since a later leader may otherwise have replaced the entries.
  * 6. The backup's time is that of the latest log entry, and its TTLs count from there. A restore thus leaves out the
  *    keys that have expired while the servers were down.
+ * 7. A child of a split that has no replica comes from an ancestor whose stored state predates the cut.
  *
  * The data is read twice, to check it and to write it. Memory grows with the logs and with the number of large
  * collections and unreadable keys, not with the values. docs/operations/recovery.md explains the report.

@@ -22,6 +22,7 @@ import { readLostData } from '../../core/cluster/membership/lost-data.ts';
 import { checkFits } from '../../core/replication/log-protocol.ts';
 import { storedHardState } from '../../core/replication/protocols.ts';
 import { installedRecord, storedApplied } from '../../core/state/group-state.ts';
+import { storedSplits } from '../../core/state/stored-counts.ts';
 import type { GroupLog } from '../../core/storage/group-log.ts';
 import type { NodeRecords, StoredLog } from '../../core/storage/storage-ports.ts';
 import { isTombstone } from '../../core/storage/tombstone.ts';
@@ -112,6 +113,7 @@ export class Survivor {
       directory: this.directory,
       node,
       storage,
+      splits: (await this.#unlessCorrupt(() => storedSplits({ group: id, storage }))) ?? 0,
       appliedIndex,
       appliedEntries: [],
       tail: [],

@@ -31,15 +31,18 @@ export interface Settlement {
 }
 
 export function settleTransactions(groups: ReadonlyMap<GroupId, ReplayedGroup>): Settlement {
-  const commits = [...groups.values()].flatMap(({ tables }) => tables.commits);
-  const committed = new Set(commits.map(nameOf));
+  const records = [...groups.values()].flatMap(({ tables }) => tables.commits);
+  const committed = new Map(records.map((commit) => [nameOf(commit), commit]));
+  const commits = [...committed.values()];
   const inDoubt: DoubtfulWrite[] = [];
-  for (const [group, replayed] of groups) {
+  for (const replayed of groups.values()) {
+    // A child that is taken from its ancestor has that group's intents.
+    const { group } = replayed.tables;
     applyCommitted(replayed.tables, commits);
     for (const { home, revision, writes } of replayed.tables.intents) {
       const share = { group, home, revision };
       if (committed.has(nameOf(share)) || (replayed.isComplete && groups.get(home)?.isComplete === true)) continue;
-      for (const { key, record } of writes) {
+      for (const { key, record } of writes.filter((write) => replayed.holds(write.key))) {
         const value = record?.version === revision ? record.value : undefined;
         const operation = record === undefined ? 'delete' : value === undefined ? 'touch' : 'put';
         inDoubt.push({ ...share, operation, key, value, ttlMs: record && replayed.remainingMs(record) });
