@@ -1,6 +1,6 @@
 /**
- * Implements `client.history`: merges the pages of the groups by time, and holds one page of each. After a split, the heirs
- * continue from the places of their parents.
+ * Implements `client.history`: merges the pages of the groups by time, and holds one page of each. After a split, the
+ * heirs continue from the places of their parents.
  */
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { groupOfKey, PAGE_KEYS_MAX } from '@kvorum/common';
