@@ -67,7 +67,7 @@ export class Applier<T extends LogTypes> {
     return this.#isBehind;
   }
 
-  /** Whether entries wait for a flush, or one has waited for the disk or for shadows since the replica last caught up. */
+  /** Whether entries wait for a flush, or one has waited for reads or shadows since the replica last caught up. */
   get isWaiting(): boolean {
     return this.#waitsForFlush || this.#wait !== undefined;
   }

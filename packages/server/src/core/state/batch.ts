@@ -74,7 +74,10 @@ export interface Elapsed {
 export interface EntryHeader {
   /** Annotates the entry's changes in the history, and decides nothing. */
   readonly wallMs: number;
-  /** The count at the proposer's latest cut. The partitions share the history's budget, and a purge routes the owners of pages by it. */
+  /**
+   * The number of partitions at the proposer's latest cut. They share the history's budget, and until the first split
+   * a purge routes the owners of pages by it.
+   */
   readonly shares: number;
   /** The disk space that the fullest member can spare for history; undefined if all have ample space. */
   readonly spareBytes: number | undefined;

@@ -2,7 +2,7 @@
  * The applied state of one group, as a list of tables: its log position, its sessions, and the state machine. The
  * tables live in the state storage, overlaid by the changes since the last flush.
  *
- * A cut is applied like any entry, and the next flush stores it. The state is out of use from then until it is reloaded.
+ * A cut is applied like any entry, and the next flush stores it. The state is out of use until it is reloaded.
  *
  * Invariants: reads see every applied command; a flush writes a prefix of the applied entries, and their count, in one
  * transaction; log time never goes back; a command is executed only under the splits by which it was routed.
@@ -178,7 +178,7 @@ export class GroupState {
     return this.#awaitsReload;
   }
 
-  /** The entry's cut, if it takes effect as the next entry: it is the group's next cut, and finds no intent. @internal */
+  /** The entry's cut, if it takes effect now: it is the group's next cut, and finds no intent. @internal */
   cutIn({ commands }: Pick<Batch, 'commands'>): CutCommand | undefined {
     const command = commands[0];
     if (command?.type !== 'cut' || command.counts.length !== this.#splits + 2) return undefined;

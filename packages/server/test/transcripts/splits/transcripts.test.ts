@@ -1,4 +1,4 @@
-/** Replays the transcript of a split. The first command is `start KEY=VALUE...`, which forms a cluster of three nodes. */
+/** Replays the transcript of a split. The first command is `start KEY=VALUE...`, which forms a cluster. */
 import type { GroupId, NodeId } from '@kvorum/common';
 import { decodeCommands } from '@kvorum/common';
 import { countsOf, plannedCountsOf } from '@kvorum/common/internal';

@@ -116,7 +116,7 @@ describe('the drain', () => {
     expect(cluster.send(transfer)()).toMatchObject(NEVER_RAN);
   });
 
-  it('ends a large transaction that was begun before it', () => {
+  it('ends a large transaction that has got a part just before the commit', () => {
     expectMark('parts-aborted');
     const cluster = new SplittingCluster();
     const part = (number: number, operations = []) => {
@@ -124,8 +124,31 @@ describe('the drain', () => {
       return cluster.send({ ...cluster.request(command, 0), reservation: 7 })();
     };
     expect(soleOutcome(part(0))).toMatchObject({ state: 'granted' });
-    cluster.split(2);
-    expect(part(1, [step.put(KEYS[0], 'never')])).toMatchObject(NEVER_RAN);
+    const { log } = cluster.replica(cluster.leaderOf(0), 0);
+    cluster.beginSplit(2);
+    const { logLength } = log;
+    cluster.nodes.until(() => log.logLength > logLength);
+    expect(gist(soleOutcome(part(1, [step.put(KEYS[0], 'never')])))).toBe('committed');
+    // The transaction would time out only after 3 seconds.
+    cluster.nodes.run(1000);
+    expect(part(2, [step.put(KEYS[1], 'never')])).toMatchObject(NEVER_RAN);
     cluster.expectDivided();
   });
+});
+
+it('a follower that has missed the cut answers only the reads that allow its staleness', () => {
+  const cluster = new SplittingCluster();
+  const follower = cluster.bystanderOf(1);
+  cluster.nodes.run(1000);
+  cluster.nodes.isolate(follower);
+  cluster.beginSplit(2);
+  cluster.awaitCommit(2);
+  const key = keyIn(cluster, 2);
+  const { version } = cluster.write(put(key, 'new'));
+  const read = (more: object) =>
+    valueIn(cluster.send({ type: 'local-read', group: 1, query: get(key), ...more }, follower)());
+  expect(read({})).toBe(key);
+  expect(read({ splits: 1 })).toBe('unavailable');
+  const fresh = cluster.send({ type: 'local-read', group: 1, query: get(key), floor: version - 2 }, follower);
+  expect(valueIn(fresh())).toBe('behind');
 });

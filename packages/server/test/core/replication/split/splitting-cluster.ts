@@ -1,4 +1,4 @@
-/** Whole nodes in virtual time that split, and a client that sends each request once, under the splits that it is told. */
+/** Whole nodes in virtual time that split, and a client that sends requests under any number of splits. */
 import type { Command, CommandOutcome, GroupId, GroupReply, GroupRequest, NodeId } from '@kvorum/common';
 import { encodeCommands, groupOfKey, settingsWith } from '@kvorum/common';
 import { countsOf, layoutAfter, splitsOf } from '@kvorum/common/internal';
