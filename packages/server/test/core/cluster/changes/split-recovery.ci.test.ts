@@ -1,4 +1,4 @@
-/** Recoveries of a survivor that has not made the cuts of a split. */
+/** The loss of nodes during and after a split. */
 import type { GroupRequest, ReplyBody } from '@kvorum/common';
 import { encodeCommands, encodeUtf8, groupOfKey } from '@kvorum/common';
 import { splitsOf } from '@kvorum/common/internal';
@@ -44,6 +44,17 @@ it('completes a split that the lost nodes have committed unseen', () => {
   const cluster = filled();
   cluster.request(3, { type: 'partitions', count: 4 });
   expectThirdToRecover(cluster, 4);
+});
+
+it('heals onto a spare after a split', () => {
+  const cluster = filled();
+  cluster.split(2);
+  cluster.startSpare(4);
+  cluster.kill(1);
+  cluster.until(() => !cluster.ids.includes(1));
+  cluster.settle();
+  const { groups } = cluster.server(4).node.report();
+  expect(groups.filter(({ splits }) => splits === 1)).toHaveLength(2);
 });
 
 it('takes all partitions from a survivor that has missed two splits', () => {
