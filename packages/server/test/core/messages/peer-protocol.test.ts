@@ -159,7 +159,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(33);
+    expect(seen.size).toBe(34);
   });
 
   it('decode the same given earlier group heartbeats, and reuse those that are unchanged', () => {
