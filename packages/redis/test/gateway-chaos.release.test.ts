@@ -11,3 +11,8 @@ it.each(seeds)('Redis clients see a serial order under faults, seed %i', async (
   const { failure } = await runGatewayChaos(seed);
   expect(failure, failure).toBeUndefined();
 });
+
+it.each(seeds)('Redis clients see a serial order amid splits, seed %i', async (seed) => {
+  const { failure } = await runGatewayChaos(seed, { splits: true });
+  expect(failure, failure).toBeUndefined();
+});

@@ -3,7 +3,8 @@
  * the unknown outcomes that the checker must try, and ends the script locks and hot keys, which bypass the optimistic
  * path.
  */
-import { groupOfKey, mapKeyToBytes } from '@kvorum/common';
+import { countsOf } from '@kvorum/common/internal';
+import { ownerOf } from '../../../../../simulations/src/checkers/division.ts';
 import type { Run } from '../../../../../simulations/src/run/run.ts';
 import type { Strike } from '../../../../../simulations/src/scenarios/chaos.ts';
 import { inflict } from '../../../../../simulations/src/scenarios/chaos.ts';
@@ -41,21 +42,25 @@ export class Round {
   readonly #gateways: SimulatedGateways;
   readonly #load: Load;
   readonly #random: RandomStream;
-  /** The partition of each key. The first two keys never share one. */
+  /** The count of partitions that a split gives during the round, if there is one. */
+  readonly #splitCount: number | undefined;
+  /** The partition of each key at the end of the round. The first two keys never share one. */
   readonly #groupOf: Map<string, number>;
   readonly #history: History = { calls: [], expiries: [], complaints: [] };
   /** For each client, the end of its work. */
   readonly #clients: Promise<void>[] = [];
   #isEnding = false;
 
-  constructor(run: Run, gateways: SimulatedGateways, load: Load) {
+  constructor(run: Run, gateways: SimulatedGateways, load: Load, splits = false) {
     this.#run = run;
     this.#gateways = gateways;
     this.#load = load;
     this.#random = run.world.random.stream(`workload ${load.name}`);
     const { layout } = run.roster;
+    this.#splitCount = splits ? 2 * run.world.partitions : undefined;
+    const partitioning = { routing: layout.routing, counts: countsOf(layout).concat(this.#splitCount ?? []) };
     const names = this.#random.shuffle(Array.from({ length: 50 }, (_, place) => `${load.name[0]}${place}`));
-    const keys = names.map((name) => [name, groupOfKey(layout, mapKeyToBytes(name))] as const);
+    const keys = names.map((name) => [name, ownerOf(partitioning, name)] as const);
     const [first, third, ...rest] = keys;
     const second = rest.find(([, group]) => group !== first[1])!;
     this.#groupOf = new Map(this.#random.chance(0.5) ? [first, second] : [first, second, third]);
@@ -71,6 +76,10 @@ export class Round {
       this.#clients.push(this.#drive(process, `r${process + 1}`, this.#load.read));
     }
     await time.pass(random.int(100, 300));
+    if (this.#splitCount !== undefined) {
+      this.#run.operator.request({ type: 'partitions', count: this.#splitCount });
+      await time.pass(random.int(0, 500));
+    }
     await (isTimed ? this.#delayTicks() : this.#strike());
     await time.pass(random.int(200, 400));
     this.#isEnding = true;

@@ -20,9 +20,9 @@ export interface ChaosResult {
 
 const ANSWERED_MIN = 20;
 
-/** With an even seed, a single node leads all partitions. */
-export async function runGatewayChaos(seed: number): Promise<ChaosResult> {
-  const shape = { nodes: 3, partitions: 4, hasSingleLeader: seed % 2 === 0 };
+/** With an even seed, a single node leads all partitions. With `splits`, each round with a fault doubles them. */
+export async function runGatewayChaos(seed: number, { splits = false } = {}): Promise<ChaosResult> {
+  const shape = { nodes: 3, partitions: splits ? 1 : 4, hasSingleLeader: seed % 2 === 0 };
   const run = new Run(
     { ...shape, name: 'gateways', summary: '', seconds: 0, run: () => undefined },
     { seed, seconds: 0 },
@@ -36,8 +36,8 @@ export async function runGatewayChaos(seed: number): Promise<ChaosResult> {
   const complaints: string[] = [];
   const histories: string[][] = [];
   try {
-    for (const load of [expiries, ...random.shuffle(loadsUnderFaults)]) {
-      const { calls, complaints: wrongReplies } = await new Round(run, gateways, load).play();
+    for (const load of [...(splits ? [] : [expiries]), ...random.shuffle(loadsUnderFaults)]) {
+      const { calls, complaints: wrongReplies } = await new Round(run, gateways, load, splits).play();
       const answered = calls.filter(({ returnedMs }) => returnedMs < Infinity).length;
       const vacuity = answered < ANSWERED_MIN ? [`only ${answered} calls were answered`] : [];
       const found = [...wrongReplies, ...vacuity, ...serialOrderComplaints(calls)];
@@ -50,6 +50,7 @@ export async function runGatewayChaos(seed: number): Promise<ChaosResult> {
   } finally {
     await gateways.stop();
   }
+  if (splits && world.partitions === 1) complaints.push('no split committed');
   complaints.push(...gateways.errors.map((error) => `a gateway reported ${inspect(error)}`));
   const failure = complaints.length === 0 ? undefined : describeFailure(run, complaints);
   return { failure, traceHash: world.trace.hash, histories };
