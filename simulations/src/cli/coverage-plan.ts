@@ -39,6 +39,8 @@ const SCRIPTED_MARKS = [
   'snapshot-cancelled',
   'snapshot-given-up',
   'snapshot-needed-by-leader',
+  'split-cut-without-effect',
+  'split-parent-overtaken',
   'yielded-to-unseen-leader',
 ];
 
@@ -74,6 +76,24 @@ const PART_MARKS = ['parts-aborted', 'parts-committed'];
 
 /** The marks that only contended transactions reach. */
 const RESERVATION_MARKS = ['reservation-expired', 'reservation-renewed', 'waited-for-reservation'];
+
+/** Only splits reach these. */
+const SPLIT_MARKS = [
+  'rerouted-after-split',
+  'split-child-opened-empty',
+  'split-cut-reached-unready',
+  'split-reply-in-old-session',
+  'split-request-early',
+  'split-request-outdated',
+];
+
+/** Only splits of groups with leases, watchers and readers of the history reach these. */
+const SPLIT_COORDINATION_MARKS = ['split-history-of-heir', 'split-lease-copied', 'split-watch-ended'];
+
+const SPLIT_EVENTS = [
+  ...['plan', 'commit', 'cut', 'start', 'finish'].map((step) => `crashes at a split's ${step}`),
+  'scans continued in heirs',
+];
 
 const TRANSACTION_EVENTS = [
   'cluster snapshots read',
@@ -118,6 +138,8 @@ function missingMarks(tally: Tally, requiredElsewhere: readonly string[]): strin
     ...TRANSACTION_MARKS,
     ...PART_MARKS,
     ...RESERVATION_MARKS,
+    ...SPLIT_MARKS,
+    ...SPLIT_COORDINATION_MARKS,
     ...requiredElsewhere,
   ];
   return marksNeverHit(tally).filter((name) => !exempt.includes(name));
@@ -202,6 +224,26 @@ export const COVERAGE_PLAN: readonly Stage[] = [
   { scenarios: ['contention'], seeds: 1, missing: ({ marks }) => uncounted(marks, RESERVATION_MARKS) },
   { scenarios: ['chaos-limits'], seeds: 1, overrides: { protocol: 'paxos-register' } },
   { scenarios: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'], seeds: 1 },
+  {
+    scenarios: ['chaos-splits', 'missed-splits'],
+    seeds: 3,
+    missing: ({ marks, counts, faults }) => [
+      ...uncounted(marks, SPLIT_MARKS),
+      ...uncounted(counts, SPLIT_EVENTS),
+      ...uncounted(faults, ['crash-at-a-moment']),
+    ],
+  },
+  {
+    scenarios: ['chaos-splits-coordination'],
+    seeds: 1,
+    missing: ({ marks }) => uncounted(marks, SPLIT_COORDINATION_MARKS),
+  },
+  {
+    scenarios: ['ended-splits'],
+    seeds: 1,
+    missing: ({ counts }) =>
+      uncounted(counts, ['splits cancelled', 'splits ended by a full disk', 'splits ended by healing']),
+  },
   { scenarios: ['host-loss'], seeds: 2 },
   // With its 100 nodes, one run takes a minute.
   { scenarios: ['zone-loss'], seeds: 1, repeatPercent: 0, overrides: { nodes: 12 } },

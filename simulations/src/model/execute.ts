@@ -20,6 +20,7 @@ export function execute(model: GroupModel, command: Command): boolean {
   }
   if (command.type === 'distributed' || isBlocked(model, command)) return false;
   if (command.type === 'decide' && command.base < model.intents.watermark) return false;
+  if (command.type === 'lock' && !model.isHomeOf(command.lease) && !hasClaim(model, command)) return false;
   apply(model, command);
   // A backlog of expiries can make the server refuse a purge, so any retry may be the one that is executed.
   return command.type !== 'purge';
@@ -183,8 +184,14 @@ function deleteRange(model: GroupModel, start: string, end: string | undefined):
   for (const key of keys.sort()) model.remove(key, model.isGone(key) ? 'expired' : 'delete');
 }
 
-function claim(model: GroupModel, { key, lease, ttlMs, permits, waits }: LockCommand): void {
+function hasClaim(model: GroupModel, { key, lease }: LockCommand): boolean {
+  return model.queueOf(decodeUtf8(key)).some((each) => each.lease === lease);
+}
+
+function claim(model: GroupModel, command: LockCommand): void {
+  const { key, lease, ttlMs, permits, waits } = command;
   const name = decodeUtf8(key);
+  if (hasClaim(model, command)) return model.grant(lease, ttlMs, ttlMs);
   if (!waits && model.queueOf(name).length >= permits) return;
   model.grant(lease, ttlMs, ttlMs);
   model.enqueue(name, lease, permits);

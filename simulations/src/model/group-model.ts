@@ -102,6 +102,8 @@ export class GroupModel {
   readonly #intentTimes = new Map<Version, number>();
   /** Whether the key is in the group's range. Before the first cut, every key counts as held. */
   holds: (key: string) => boolean = () => true;
+  /** Whether the group is the lease's home. Before the first cut, a lock's lease always has its home with the lock. */
+  isHomeOf: (lease: LeaseId) => boolean = () => true;
   /** Whether the command that is being applied is a plain put. */
   isPlainPut = false;
 
@@ -364,6 +366,7 @@ export class GroupModel {
   divide(cut: Cut): void {
     const { parent, heir } = cut;
     this.holds = (key) => cut.ownerOf(key) === heir;
+    this.isHomeOf = (lease) => homeOfLease(lease) === heir;
     for (const [lease, part] of this.parts) this.#divideLease(lease, part, cut);
     for (const [key, timer] of this.#keyTimers) if (!this.holds(key)) this.#disown(timer);
     for (const byKey of [this.values, this.#keyTimers, this.#staleTimers, this.#leaseOfKey, this.#absentFrom])

@@ -47,8 +47,8 @@ export function drain({ roster }: Run, processes: readonly ProcessId[]): Routine
 }
 
 /** Requires that the cluster accepts the change. */
-export function begin(run: Run, change: ClusterChange): void {
-  const outcome = run.operator.insist(change, ACCEPTED_MS_MAX);
+export function begin(run: Run, change: ClusterChange, limitMs = ACCEPTED_MS_MAX): void {
+  const outcome = run.operator.insist(change, limitMs);
   if (typeof outcome === 'string') run.require(false, `no progress: ${change.type} was refused: ${outcome}`);
   else awaitLayout(run, `epoch ${outcome.epoch}`, ({ epoch }) => epoch >= outcome.epoch);
 }

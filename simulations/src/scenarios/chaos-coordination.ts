@@ -102,7 +102,7 @@ export function coordinate(run: Run, spansGroups: boolean, { changesLeaders = fa
     const fromMs = world.nowMs;
     world.runFor(random.int(200, spansGroups ? 1000 : 2500));
     calm.push({ fromMs, toMs: world.nowMs });
-    for (let rounds = random.int(1, spansGroups ? 2 : 4); rounds > 0; rounds -= 1) {
+    for (let rounds = random.int(1, spansGroups || splits !== undefined ? 2 : 4); rounds > 0; rounds -= 1) {
       if (random.chance(0.3)) load.resumeStoredCursor();
       load.storeCursor();
       if (changesLeaders && random.chance(0.3)) run.operator.request(randomLeaders(run));

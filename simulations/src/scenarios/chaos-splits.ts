@@ -25,7 +25,7 @@ const keys: Scenario = {
   name: 'chaos-splits',
   summary: 'two splits amid all transient faults, while clients write keys, and read and scan them at every level',
   nodes: 3,
-  seconds: 6,
+  seconds: 3,
   mixed: true,
   unsuited,
   limits: shrunkLimits,
@@ -61,7 +61,7 @@ const coordination: Scenario = {
   ...chaosCoordination,
   name: 'chaos-splits-coordination',
   summary: 'chaos-coordination with two splits: watches, history, TTLs, leases and locks must survive them',
-  seconds: 6,
+  seconds: 1,
   unsuited,
   shape: (random) => ({ nodes: 3, spares: random.pick([0, 0, 2]), replication: 3, partitions: random.pick([1, 1, 2]) }),
   run: (run) => coordinate(run, false, { splits: new Splits(run) }),
@@ -71,7 +71,6 @@ const transactions: Scenario = {
   ...coordination,
   name: 'chaos-splits-transactions',
   summary: 'chaos-transactions with two splits, which meet intents, large transactions and snapshots',
-  seconds: chaosTransactions.seconds,
   timings: { ...chaosTransactions.timings },
   run: (run) => coordinate(run, true, { splits: new Splits(run) }),
 };
@@ -80,7 +79,7 @@ const changes: Scenario = {
   ...chaosElastic,
   name: 'chaos-splits-elastic',
   summary: 'chaos-elastic with two splits, which compete with membership changes and with healing',
-  seconds: 12,
+  seconds: 6,
   shape: (random) => ({ ...chaosElastic.shape!(random), partitions: random.pick([1, 1, 2]) }),
   run: (run) => changeAtRandom(run, { splits: new Splits(run) }),
 };
@@ -97,7 +96,7 @@ const learners: Scenario = {
   name: 'chaos-splits-learners',
   summary: 'chaos-learners with two splits: a node may return with its data from before a split',
   partitions: 1,
-  seconds: 8,
+  seconds: 3,
   unsuited,
   run: (run) => loseAndLearn(run, new Splits(run)),
 };

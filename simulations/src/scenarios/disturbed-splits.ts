@@ -3,14 +3,15 @@ import type { Layout } from '@kvorum/common';
 import { plannedCountsOf } from '@kvorum/common/internal';
 import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
+import type { ReadFault } from '../world/slow-reads.ts';
 import { awaitLayout, awaitSettled, begin, complete, DEAD_AFTER_MS, elastic } from './changes.ts';
 import { BURST_OPERATIONS, shrunkLimits, SILENCE_MS } from './chaos.ts';
 import { Splits } from './splits.ts';
 
 const LOAD = { keys: 12, pauseMs: [0, 200] } as const;
 const HEALTHY_MS_MAX = 10_000;
-/** The commits of a disk that is this much slower take about half a second. */
-const SLOWNESS = 500;
+/** These reads make the copy take many seconds. */
+const SLOW_READS: ReadFault = { loadUs: [200_000, 300_000], cachedRecordsMax: 8, heldRecordsMax: Infinity };
 
 const missedSplits: Scenario = {
   name: 'missed-splits',
@@ -50,15 +51,16 @@ const missedSplits: Scenario = {
 const endedSplits: Scenario = {
   ...elastic,
   name: 'ended-splits',
-  summary: 'the operator, a full disk and healing each end a split before its commit; the next splits succeed',
+  summary: 'the operator, a full disk and healing each end a split before its commit; the next split succeeds',
   nodes: 3,
   spares: 1,
   partitions: 1,
   seconds: 1,
+  mixed: true,
   limits: (random) => ({ ...shrunkLimits(random), snapshotChunkBytes: 50 }),
   run(run) {
     const { world, random, nemesis, roster } = run;
-    const splits = new Splits(run);
+    const splits = new Splits(run, [2]);
     run.form();
     run.startLoad(LOAD);
     run.load.burst(BURST_OPERATIONS);
@@ -87,7 +89,7 @@ const endedSplits: Scenario = {
 function endSplit(run: Run, slow: ProcessId, counted: string, end: () => void): void {
   const { world, nemesis } = run;
   const { partitions } = world;
-  nemesis.slowDisk(slow, SLOWNESS);
+  nemesis.slowReads([slow], SLOW_READS);
   begin(run, { type: 'partitions', count: 2 * partitions });
   end();
   awaitLayout(run, 'the end of the preparation', (layout) => plannedCountsOf(layout) === undefined);

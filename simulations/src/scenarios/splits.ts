@@ -4,12 +4,13 @@
  * State: the counts of partitions that the splits are to give, and the number of attempts so far.
  */
 import type { Layout } from '@kvorum/common';
+import { METADATA_GROUP } from '@kvorum/common';
 import { plannedCountsOf, splitsOf } from '@kvorum/common/internal';
 import type { Run } from '../run/run.ts';
 import { SweepLoad } from '../workload/sweep-load.ts';
 import type { ProcessId } from '../world/network.ts';
 import type { RandomStream } from '../world/random-stream.ts';
-import { awaitLayout, begin, isSettled } from './changes.ts';
+import { awaitLayout, begin, COMPLETE_MS_MAX, isSettled } from './changes.ts';
 
 const FACTORS = [
   [2, 2],
@@ -55,7 +56,8 @@ export class Splits {
 
   /**
    * Asks for the next split unless one is in progress, and waits for one of its steps. The split then meets a crash, a
-   * request to cancel, or the scenario's own `fault`. `burst` starts operations, which then meet the step too.
+   * request to cancel, lost replies, or the scenario's own `fault`. `burst` starts operations, which meet the commit and
+   * that step.
    */
   strike(fault: () => void, burst = (): void => void this.#run.load.burst(this.#random.int(1, 12))): void {
     const { world, roster, operator, nemesis } = this.#run;
@@ -65,11 +67,13 @@ export class Splits {
     this.#attempts += 1;
     if (random.chance(0.4)) nemesis.crashAt(random.pick(roster.members), random.pick(CRASH_POINTS), 0);
     if (roster.layout.goal?.partitions === undefined) operator.request({ type: 'partitions', count });
-    const step = random.pick(STEPS);
+    this.#atProposal(burst);
+    const step = random.chance(0.2) ? 'plan' : random.pick(STEPS);
     if (!world.runUntil(() => hasReached(this.#run, step, count), STEP_MS_MAX)) return;
     burst();
+    if (step === 'plan' && random.chance(0.3)) return operator.request({ type: 'cancel' });
+    if (step === 'plan' && random.chance(0.6)) return this.#loseReplies(count);
     world.runFor(random.int(0, random.pick([0, 5, 100])));
-    if (step === 'plan' && random.chance(0.4)) return operator.request({ type: 'cancel' });
     if (random.chance(0.4)) return fault();
     this.#run.count(`crashes at a split's ${step}`);
     if (random.chance(0.2)) return nemesis.crashAll(random.int(0, 300));
@@ -95,7 +99,8 @@ export class Splits {
         // An earlier change may wait for a node that never returns.
         if (!run.world.runUntil(() => isSettled(run.roster.layout), STEP_MS_MAX)) begin(run, { type: 'cancel' });
         awaitLayout(run, 'the end of the change', isSettled);
-        begin(run, { type: 'partitions', count });
+        // The operator may ask a node that is cut off, several times.
+        begin(run, { type: 'partitions', count }, COMPLETE_MS_MAX);
         this.awaitEnd();
       }
     }
@@ -110,6 +115,30 @@ export class Splits {
     run.count('scans continued in heirs', sweeps.continued);
   }
 
+  /** Acts when the coordinator next proposes a layout during a preparation, which is usually the commit. */
+  #atProposal(act: () => void): void {
+    const { world } = this.#run;
+    const stop = world.watch({
+      onTurn: (process) => {
+        const node = world.node(process);
+        const { serves = false, log } = node?.group(METADATA_GROUP) ?? {};
+        const isProposing = serves && log !== undefined && log.logLength > log.decidedIndex;
+        if (!isProposing || node?.layout === undefined || plannedCountsOf(node.layout) === undefined) return;
+        stop();
+        world.schedule.after(0, act);
+      },
+    });
+  }
+
+  /** Cuts the clients off while their operations are in flight, so that they repeat them after the cut. */
+  #loseReplies(count: number): void {
+    const { world, nemesis } = this.#run;
+    world.runFor(this.#random.int(1, 4));
+    nemesis.cutClients(world.clients.processes, () => false);
+    world.runUntil(() => hasReached(this.#run, 'start', count), STEP_MS_MAX);
+    world.network.healAll();
+  }
+
   #leaderOrMember(): ProcessId {
     const { world, roster } = this.#run;
     const group = this.#random.int(0, world.partitions);
@@ -119,7 +148,7 @@ export class Splits {
 }
 
 /** Whether the split to `count` partitions has reached the step in any group, or has passed it. */
-export function hasReached({ world, roster: { layout } }: Run, step: Step, count: number): boolean {
+function hasReached({ world, roster: { layout } }: Run, step: Step, count: number): boolean {
   if (layout.groups.length - 1 < count) return step === 'plan' && plannedCountsOf(layout) !== undefined;
   const anyChild = (holds: (process: ProcessId, child: number) => boolean): boolean =>
     world.processes.some((process) => childrenOf(layout).some((child) => holds(process, child)));

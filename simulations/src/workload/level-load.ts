@@ -4,6 +4,7 @@
  */
 import type { Layout, Page, PageEntry, Query, ScanQuery, TransactionOperation } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, groupOfKey, NO_EXPIRY } from '@kvorum/common';
+import { splitsOf } from '@kvorum/common/internal';
 import type { Freshness, Operation, OperationResult } from '@kvorum/client/core';
 import { addressOfKey } from '@kvorum/client/core/internal';
 import type { LevelRead, LevelWrite } from '../checkers/index.ts';
@@ -202,7 +203,7 @@ export class LevelLoad {
       isOver = true;
     };
     const stream = client.core.export(
-      { group, splits: 0 },
+      { group, splits: splitsOf(layout ?? {}) },
       EXPORT_CREDIT_BYTES,
       (body, bytes) => {
         if (body.type !== 'page') return;

@@ -15,6 +15,7 @@ const PREFIX = 'fixed/';
 const KEYS = Array.from({ length: 24 }, (_, place) => PREFIX + String(place).padStart(2, '0'));
 const RANGE = keysWith(encodeUtf8(PREFIX));
 const TIMEOUT_MS = 1000;
+const PAUSE_US_MIN = 1000;
 const PAUSE_US_MAX = 150_000;
 
 /** The part of a sweep that remains in one group. */
@@ -91,6 +92,6 @@ export class SweepLoad {
   }
 
   #later(act: () => void): void {
-    this.#world.schedule.after(this.#random.int(0, PAUSE_US_MAX), act);
+    this.#world.schedule.after(this.isStopping ? PAUSE_US_MIN : this.#random.int(PAUSE_US_MIN, PAUSE_US_MAX), act);
   }
 }

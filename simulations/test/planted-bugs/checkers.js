@@ -18,6 +18,8 @@ const checkers = [
   [/^replicas differ|^group \d+: after \d+ entries/, 'equal replicas'],
   [/^(a|the) \w+ read of|^no order of all writes/, 'consistency levels'],
   [/^watch of /, 'watch events'],
+  [/^division:/, 'division at a cut'],
+  [/^sweep:/, 'scans across splits'],
   [/^the quota/, 'quotas'],
   [/^history of /, 'history reads'],
   [/^purged value:/, 'erasure'],

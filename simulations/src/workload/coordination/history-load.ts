@@ -14,7 +14,7 @@ import type {
   HistorySetCommand,
   PastChange as EncodedChange,
 } from '@kvorum/common/internal';
-import { HISTORY_AGE_MS_DEFAULT, HISTORY_BYTES_DEFAULT } from '@kvorum/common/internal';
+import { ancestorOf, countsOf, HISTORY_AGE_MS_DEFAULT, HISTORY_BYTES_DEFAULT } from '@kvorum/common/internal';
 import { GroupSplitError } from '@kvorum/client/core/internal';
 import type { HistoryRead, PastChange } from '../../checkers/index.ts';
 import type { RandomStream } from '../../world/random-stream.ts';
@@ -89,13 +89,19 @@ export class HistoryLoad implements Program {
       { type: 'prefix', text: SECRETS },
       { type: 'prefix', text: random.pick(PREFIXES) },
     ]);
-    const onReply = (reply: Reply): void => {
-      if (reply instanceof Error || reply.type !== 'result' || reply.result.type !== 'written') return done();
-      this.purges.push({ group: address.group, revision: reply.result.version });
-      app.host.count('ranges purged');
-      this.#read(app, done, address);
+    const purgeIn = ([group = address.group, ...rest]: readonly GroupId[]): void => {
+      const onReply = (reply: Reply): void => {
+        if (reply instanceof Error || reply.type !== 'result' || reply.result.type !== 'written') return done();
+        if (group !== address.group) return purgeIn(rest);
+        this.purges.push({ group, revision: reply.result.version });
+        app.host.count('ranges purged');
+        this.#read(app, done, address);
+      };
+      app.submit({ type: 'purge', ...rangeOf(selection) }, onReply, { ...address, group });
     };
-    app.submit({ type: 'purge', ...rangeOf(selection) }, onReply, address);
+    // The ancestors store the group's earliest changes. The library purges in all groups.
+    const counts = app.core.layout === undefined ? [] : countsOf(app.core.layout);
+    purgeIn([...new Set(counts.map((_, splits) => ancestorOf(counts, address.group, splits)))]);
   }
 
   /** Reads the history page by page. A failed page is requested again, so the read can continue at another member. */
