@@ -25,7 +25,7 @@ it('lists a client of 0.7 in the plan, and tells it to upgrade after the split',
   await expect(old.get('kept')).rejects.toThrow(UPGRADE);
   await expect(old.put('kept', 'no')).rejects.toThrow(UPGRADE);
   await expect(async () => {
-    for await (const _event of watch);
+    for await (const { type } of watch) expect(['put', 'reset']).toContain(type);
   }).rejects.toThrow(UPGRADE);
   expect((await last.kvorum('client', '-s', seed(cluster), 'get', 'kept')).output).toMatch(UPGRADE);
   expect(await (await cluster.connect({}, current)).get('kept')).toMatchObject({ text: 'yes' });

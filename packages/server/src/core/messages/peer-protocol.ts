@@ -45,8 +45,8 @@ export type ControlMessage =
   /** The sender's disk is full. It tells the members of the metadata group in every round. */
   | { readonly type: 'disk-full' }
   /**
-   * The sender's part in the split of its layout: the groups whose replicas are ready for the commit, and the groups that
-   * it leads after their cut.
+   * The sender's part in the split of its layout: the groups whose replicas are ready for the commit, and the groups
+   * that it leads after their cut.
    */
   | {
       readonly type: 'split-report';
