@@ -51,6 +51,25 @@ it('refuses a value that an unaware writer has stored in a new partition', async
   expect(await Promise.all(claims)).toMatchObject(Array(3).fill(refusal('unique-violation')));
 });
 
+it('gives an entry the TTL that its record got after a split, while a write was keeping the TTL', async () => {
+  const { operator, client, users } = await setUp();
+  await users.put('ada', {}, { ttlMs: 60_000 });
+  const persist = async () => {
+    await split(operator, 16);
+    await operator.bucket('users', { indexes }).persist('ada');
+  };
+  let persisted: Promise<void> | undefined;
+  const submit = client.context().submit.bind(client.context());
+  client.context().submit = async (operation, ...rest) => {
+    const reply = await submit(operation, ...rest);
+    if (operation.type === 'ttl') await (persisted ??= persist());
+    return reply;
+  };
+  await users.put('ada', { email: 'b' }, { keepTtl: true });
+  const ttls = (await entriesOf(client, 'users')).map(async (entry) => (await client.ttl(entry))?.expiresInMs);
+  expect([persisted !== undefined, await Promise.all(ttls)]).toEqual([true, [undefined]]);
+});
+
 it('finishes a reindex that spans a split', async () => {
   const { operator, client, plain } = await setUp();
   await Promise.all(KEYS.map((key) => plain.put(key, userOf(key))));

@@ -11,7 +11,8 @@
  * - For an entry: the same, and the record's position. The value is the record's key.
  * - For a stamp: `x`, the SHA-256 of the record's stored key, `.` and a number. The value is empty. `touch` and
  *   `persist` write the stamp, which lives ten minutes. Its number is the lowest that routes it to the record's
- *   partition. Keys with `y` are never written.
+ *   partition under the cluster's first count. After a split, they write a second one under the present count. Keys
+ *   with `y` are never written.
  *
  * A position is the encoded value, followed by the record's key as text unless the index is unique. A position above
  * 512 characters is stored as its first 512 and the SHA-256 of the whole. Digests are lowercase hexadecimal.
@@ -19,6 +20,7 @@
 import { createHash } from 'node:crypto';
 import type { Layout } from '@kvorum/common';
 import { defaultLimits, encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
+import { layoutAfter } from '@kvorum/common/internal';
 import { encodeText, SHORTENED_LENGTH_MAX } from './index-encoding.ts';
 
 const UNIQUE = 'u';
@@ -59,8 +61,16 @@ export class IndexKeys {
     );
   }
 
-  /** The key that `touch` and `persist` write, because they do not change the version of the record. */
+  /**
+   * The key that `touch` and `persist` write, because they do not change the version of the record. No split changes
+   * it, so a commit that was planned before one still conflicts with them.
+   */
   stamp(layout: Layout, recordKey: string): string {
+    return this.stampBeside(layoutAfter(layout, 0), recordKey);
+  }
+
+  /** A stamp in the record's group. Until the first split, it is `stamp`. */
+  stampBeside(layout: Layout, recordKey: string): string {
     const digest = createHash('sha256').update(recordKey).digest('hex');
     return keyBeside(layout, encodeUtf8(recordKey), `${this.#root}${STAMP}${digest}.`);
   }
