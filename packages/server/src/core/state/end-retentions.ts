@@ -6,6 +6,7 @@
  */
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { groupOfHash, keyHash, keysWith, mapKeyToBytes } from '@kvorum/common';
+import type { Counts } from '@kvorum/common/internal';
 import {
   ATTACHMENT_ID_BYTES,
   attachmentIdOf,
@@ -18,8 +19,6 @@ import {
 } from '@kvorum/common/internal';
 import { isInRange } from '../storage/key-order.ts';
 import type { EntryHeader } from './batch.ts';
-import type { HistoryTable } from './history/history-table.ts';
-import { heirOfKey } from './history/lineage.ts';
 import type { Purge } from './history/segment.ts';
 import type { IntentTable } from './intents/intent-table.ts';
 import { keyLock } from './intents/lock-set.ts';
@@ -32,7 +31,8 @@ import { KEY_WORK_BYTES } from './state-machine.ts';
 interface Holders {
   readonly group: GroupId;
   readonly discards: { readonly isSweeping: boolean };
-  readonly history: Pick<HistoryTable, 'summary'>;
+  /** Undefined until the first split. */
+  readonly counts: Counts | undefined;
   readonly keys: Keyspace;
   readonly intents: IntentTable;
 }
@@ -104,7 +104,7 @@ export function applyStep(keys: Keyspace, { freed, workBytes }: Step, context: A
 
 /** The pages to free with an owner record that no gateway has settled yet; undefined if the record stays. */
 function unlinkedPages(
-  { group, history, keys }: Holders,
+  { group, counts, keys }: Holders,
   { key, version, value: owner }: KeyAndRecord,
   purges: readonly Purge[],
   header: EntryHeader,
@@ -113,15 +113,15 @@ function unlinkedPages(
   if (id === undefined || key.length !== hiddenKinds.owner.length + ATTACHMENT_ID_BYTES) return undefined;
   if (!purges.some((purge) => version < purge.revision && isInRange(purge, owner))) return undefined;
   // A restore may write pages before their key, and after a RENAME the key may be in another group.
-  if (keys.restore.marker !== undefined || groupOfOwner(owner, history, header) !== group) return undefined;
+  if (keys.restore.marker !== undefined || groupOfOwner(owner, counts, header) !== group) return undefined;
   const found = keys.get(owner);
   return found !== undefined && linkOf(found.value) === id ? undefined : pagesOf(keys, id);
 }
 
-/** An entry's header may be from before the cut, so it routes only until the first split. */
-function groupOfOwner(key: Uint8Array, { summary }: Holders['history'], header: EntryHeader): GroupId {
-  if (summary.lineage !== undefined) return heirOfKey(summary.lineage, key);
-  return groupOfHash(keyHash({ routing: header.ignoresTags === true ? 'key' : 'tag' }, key), header.shares);
+/** An entry's header may be from before the cut, so its count holds only until the first split. */
+function groupOfOwner(key: Uint8Array, counts: Counts | undefined, header: EntryHeader): GroupId {
+  const hash = keyHash({ routing: header.ignoresTags === true ? 'key' : 'tag' }, key);
+  return groupOfHash(hash, counts?.at(-1) ?? header.shares, counts?.slice(0, -1));
 }
 
 /** The pages to free with a retention record; undefined if the record stays. */

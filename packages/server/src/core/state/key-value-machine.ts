@@ -63,6 +63,7 @@ import { flushAll } from './side-records.ts';
 import type { Heir } from './division.ts';
 import type { ApplyContext, Execution, LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
+import { storedCounts } from './stored-counts.ts';
 import type { PinnedTables, Tables } from './tables.ts';
 import { UsageTable } from './usage/usage-table.ts';
 
@@ -113,6 +114,7 @@ export function loadTables(
   const discards = new DiscardTable(place, keys);
   const purges = new PurgeTable(place, {
     group: place.group,
+    counts: storedCounts(place),
     history: history.table,
     results,
     intents,

@@ -18,6 +18,7 @@
  */
 import type { GroupId, KeyRange, Version } from '@kvorum/common';
 import { copyBytes, FRAME_BYTES_MAX } from '@kvorum/common';
+import type { Counts } from '@kvorum/common/internal';
 import { hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
 import type { StateRecord } from '../storage/storage-ports.ts';
@@ -56,6 +57,7 @@ interface Swept {
   readonly intents: IntentTable;
   readonly keys: Keyspace;
   readonly group: GroupId;
+  readonly counts: Counts | undefined;
   readonly discards: DiscardTable;
 }
 

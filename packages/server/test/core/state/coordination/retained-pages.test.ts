@@ -17,8 +17,8 @@ const PURGE: Command = { type: 'purge', key: b('a'), end: b('b') };
 const pageKey = (owner: string, page: number | '' = '') => keyOfId('attachment', idOf(owner) + page);
 const idOf = (owner: string) => `{${owner.padEnd(16, '0')}}`;
 
-function newRig() {
-  const rig = new Rig();
+function newRig(group = GROUP) {
+  const rig = new Rig(group);
   rig.header = { ...VERSION_4, clusterVersion: 6 };
   const retain = (owner: string, pages: number, pageBytes = 1) => {
     for (let page = 0; page < pages; page += 1)
@@ -176,4 +176,16 @@ it('a fence that is refused because the group has a key frees no retained page',
   retain('a', 2);
   rig.run(put('key', ''));
   expect([rig.run(fence(0, false)), pagesOf('a')]).toMatchObject([{ code: 'forbidden' }, 2]);
+});
+
+it('a purge routes owners by the counts of a group that a recovery has restarted after splits', () => {
+  const { rig, own, pagesOf } = newRig(2);
+  rig.header = { ...VERSION_4, clusterVersion: 8, shares: 4 };
+  const owners = Array.from({ length: 10 }, (_, at) => `a${at}`);
+  for (const owner of owners) own(owner);
+  rig.run(PURGE);
+  rig.apply([{ type: 'counts', counts: [2, 4] }]);
+  rig.reopen().tick(25);
+  const elsewhere = owners.filter((owner) => groupOfHash(keyHash({ routing: 'tag' }, b(owner)), 4, [2]) !== 2);
+  expect(owners.filter((owner) => pagesOf(owner) > 0)).toEqual(elsewhere);
 });
