@@ -7,7 +7,7 @@
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, fnv1a, groupsOfPrefix, KvorumError } from '@kvorum/common';
 import type { GroupAddress, HistoryQuery, HistoryReach } from '@kvorum/common/internal';
-import { ancestorOf, countsOf, layoutAfter, NEVER, splitsOf, supports } from '@kvorum/common/internal';
+import { ancestorOf, countsOf, layoutAfter, lineageOf, NEVER, splitsOf, supports } from '@kvorum/common/internal';
 import { badArgument, badRequest } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
@@ -218,7 +218,7 @@ function numbersIn(text: string): number[] {
 
 function withAncestors(layout: Layout, groups: readonly GroupId[]): GroupId[] {
   const counts = countsOf(layout);
-  return [...new Set(groups.flatMap((group) => counts.map((_, splits) => ancestorOf(counts, group, splits))))];
+  return [...new Set(groups.flatMap((group) => lineageOf(counts, group)))];
 }
 
 function partitionsText(addresses: readonly GroupAddress[]): string {

@@ -81,7 +81,8 @@ export type GroupRequest = RoutedRequest &
 export interface RoutedRequest {
   /**
    * The number of splits in the layout by which the sender has routed the request. Undefined stands for 0. A group that
-   * has split more often refuses the request as `wrong-group`, and one that has split less often waits for its cut.
+   * has split more often refuses the request as `wrong-group`, and one that has split less often asks for a retry.
+   * `open-session` and `revision` name no keys, and are served under any number.
    */
   readonly splits?: number | undefined;
 }

@@ -1,6 +1,6 @@
 /** Reads and frees the pages of large collections, for gateways, purges, restores and reverts. Stateless. */
-import type { GroupId, KeyRange, TransactionOperation, Versioned } from '@kvorum/common';
-import { groupOfKey, keysWith } from '@kvorum/common';
+import type { KeyRange, TransactionOperation, Versioned } from '@kvorum/common';
+import { keysWith } from '@kvorum/common';
 import type { GroupAddress, KeyVersion, RetentionRecord } from '@kvorum/common/internal';
 import { ATTACHMENT_ID_BYTES, keyOfId, linkOf, retentionKeyOf } from '@kvorum/common/internal';
 import { inHeirs } from '../../calls/across-splits.ts';
@@ -39,10 +39,6 @@ export class PageStore {
     const { reply } = await this.#context.submit({ type: 'ttl', key }, this.#options);
     if (reply.type !== 'ttl') throw unexpected(reply);
     return (reply.found?.expiresInMs ?? reply.found?.lease) !== undefined;
-  }
-
-  async groupOf(key: Uint8Array): Promise<GroupId> {
-    return groupOfKey(this.#context.core.layout ?? (await this.#context.ready(this.#options)), key);
   }
 
   async *scanIn(address: GroupAddress, range: KeyRange): AsyncGenerator<Scanned, void, undefined> {

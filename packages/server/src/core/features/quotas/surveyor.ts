@@ -114,7 +114,7 @@ export class Surveyor {
         this.#host.flusher.flushAll(read, group);
       else if (this.#resting.get(group)?.push(read) === undefined) this.#flushForClients(group, [read]);
     };
-    replica.submit({ type: 'revision', group, splits: request.splits, atLeast: 0 }, { reply });
+    replica.submit({ type: 'revision', group, atLeast: 0 }, { reply });
   }
 
   #flushForClients(group: GroupId, reads: readonly (() => void)[]): void {

@@ -74,8 +74,8 @@ export class UnlinkedNotes {
       if (soleOutcome(answer).type !== 'committed') this.#keep(note);
     };
     this.#inFlight += 1;
-    const request = nodeRequest(note.group, { type: 'atomic', key, checks: [], operations });
-    this.#host.sendToLeader({ ...request, splits: splitsOf(layout) }, { reply });
+    const request = nodeRequest(note.group, { type: 'atomic', key, checks: [], operations }, 0, splitsOf(layout));
+    this.#host.sendToLeader(request, { reply });
   }
 }
 
