@@ -94,7 +94,7 @@ export class HistoryView {
   /** Whether the change's key belongs to the group now. A parent's segments also hold the keys of its descendants. */
   belongsTo(change: SegmentCursor, group: GroupId = this.#table.group): boolean {
     const { lineage } = this.#summary;
-    return lineage === undefined || change.heirIn(lineage) === group;
+    return lineage === undefined ? group === this.#table.group : change.heirIn(lineage) === group;
   }
 
   isPurged(change: SegmentCursor): boolean {

@@ -56,6 +56,10 @@ describe("a parent's history", () => {
     expect(decodeChanges(batch.changes).map(({ key }) => text(key))).toEqual(keysOf(1));
   });
 
+  it('gives an heir nothing if the parent was restarted empty by a recovery', () => {
+    expect(listedBy(filled(), { heir: 2 })).toEqual([]);
+  });
+
   it('keeps its share of the budget until the changes from before the cut are dropped', () => {
     const [bytes, value] = [1 << 20, 'x'.repeat(40_000)];
     const parent = heirOf(filled(value, { bytes }), 1);
