@@ -7,6 +7,7 @@ import { testBench } from '@kvorum/test-support/servers/bench';
 import type { ClusterNode } from '@kvorum/test-support/servers/cluster-node';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { split } from '@kvorum/test-support/split';
 
 const SECRET = 'correct-horse-battery';
 
@@ -87,4 +88,31 @@ it('a purge resumes after a crash, and reports an open snapshot and a set-aside 
     status: 3,
     output: expect.stringContaining('damaged-1'),
   });
+});
+
+it('erases the values from before two splits, also if a purge overlaps a split', async () => {
+  const cluster = await Cluster.form(testBench(), 3, { partitions: 1 });
+  const client = await cluster.connect({ timeoutMs: WAIT_MS_MAX / 2 });
+  const keys = Array.from({ length: 16 }, (_, at) => `secret/${at}`);
+  const leak = async (): Promise<void> => {
+    for (const key of keys) await client.put(key, SECRET);
+    for (const key of keys)
+      await client.cas(key, { expected: 'wrong' }, 'next', { idempotencyKey: createIdempotencyKey() });
+    for (const key of keys) await client.put(key, 'redacted');
+  };
+  const purge = async (): Promise<void> => {
+    expect((await client.cluster.purgeHistory({ prefix: 'secret/' })).holders).toEqual([]);
+  };
+  await client.put('other', 'kept');
+  await leak();
+  await split(client, 2);
+  await leak();
+  await split(client, 4);
+  await purge();
+  expect(cluster.nodes.flatMap(filesWithSecret)).toEqual([]);
+
+  await leak();
+  await Promise.all([split(client, 8), purge()]);
+  expect(cluster.nodes.flatMap(filesWithSecret)).toEqual([]);
+  expect((await listed(client.history({ prefix: '' }))).map(({ text }) => text)).toEqual(['kept']);
 });

@@ -1,6 +1,8 @@
 /** Mutants of the durable history. Each names, in `bound`, the checker that must catch it. */
 
 const common = { area: 'history', scenario: 'chaos-coordination', breaks: 'safety' };
+const ofSplit = (file, title) => ({ area: 'history', breaks: 'safety', test: { file, title } });
+const STATE_TEST = 'packages/server/test/core/state/coordination/history-split.test.ts';
 
 export const historyBugs = [
   {
@@ -113,5 +115,28 @@ export const historyBugs = [
     wrong: 'The previous values of a trimmed segment stay stored, where no purge finds them.',
     bound: 'purged value',
     edits: [{ at: 'HistoryTable.removeTrimmed', find: 'this.defersIn(summary.firstStored)', replace: 'false' }],
+  },
+  {
+    ...ofSplit(STATE_TEST, "gives each heir its own keys, and a watch only the parent's"),
+    name: 'parent-lists-children',
+    wrong: "After a split, a parent's history also has the changes of its children's keys.",
+    edits: [{ at: 'HistoryView.belongsTo', find: 'change.heirIn(lineage) === group', replace: 'true' }],
+  },
+  {
+    ...ofSplit(STATE_TEST, 'keeps its share of the budget until the changes from before the cut are dropped'),
+    name: 'cut-trims-history',
+    wrong: "A parent's share of the history's budget shrinks at the cut.",
+    edits: [
+      { at: 'sharesOf', module: 'history/retention', find: 'spans[0]?.first ?? openNumber', replace: 'Infinity' },
+    ],
+  },
+  {
+    ...ofSplit(
+      'packages/server/test/core/features/watch/watch-hub.test.ts',
+      'ends the watches of the earlier count before they get a later change',
+    ),
+    name: 'watch-outlives-cut',
+    wrong: 'A watch of a parent goes on after the cut, and so misses the changes of the children.',
+    edits: [{ at: 'WatchedGroup.endOutdated', find: 'watch.splits === this.splits', replace: 'true' }],
   },
 ];
