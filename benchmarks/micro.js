@@ -56,7 +56,8 @@ const cases = {
   'applied to the state': { bytes: 380, round: applied(() => undefined) },
   'applied, and made records of': { bytes: 2400, round: applied(takeRecords) },
   'synced to the log': { bytes: 200, round: await log() },
-  'checked for linearizability': { bytes: 2100, round: checked() },
+  // On a busy machine, the compiler needs longer to optimize the checker.
+  'checked for linearizability': { bytes: 2100, warmUp: 1200, round: checked() },
   // The change rings double at 32,768 and 65,536 puts. The measured rounds lie in between, so that only garbage counts.
   'simulated, from the client to three disks and back': {
     // Each replica copies a change into a segment of its history, and that into a record.
