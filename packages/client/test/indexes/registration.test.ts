@@ -17,7 +17,8 @@ async function failing(type: string, where: 'home' | 'others', error = new Error
   const submit = context.submit.bind(context);
   context.submit = (operation, ...rest) => {
     const fails =
-      operation.type === type && (rest[2] === groupOfKey(context.core.layout, operation.key)) === (where === 'home');
+      operation.type === type &&
+      (rest[2].group === groupOfKey(context.core.layout, operation.key)) === (where === 'home');
     return fails ? Promise.reject(error) : submit(operation, ...rest);
   };
   return other;

@@ -4,10 +4,13 @@ import { encodeCommands, groupOfKey } from '@kvorum/common';
 import { splitsOf } from '@kvorum/common/internal';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { b } from '@kvorum/test-support/core/values';
+import { MemoryStateStorage } from '@kvorum/testing';
 import { expect, it, vi } from 'vitest';
+import { encodeBatch } from '../../src/core/state/batch.ts';
 import { storedApplied } from '../../src/core/state/group-state.ts';
 import { Damage } from '../../src/tools/salvage/damage.ts';
 import { readCluster } from '../../src/tools/salvage/read-cluster.ts';
+import { replay } from '../../src/tools/salvage/replay.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, at) => `k${10 + at}`);
 
@@ -82,4 +85,14 @@ it("replays a log past its cuts, so that the parent's later commands leave the c
 
 it('stops before a cut that no surviving layout knows, and reports the gap', async () => {
   expect(await salvaged(unsplit.layout)).toEqual({ keys: KEYS, areComplete: [false] });
+});
+
+it('replays a group that a recovery has restarted empty after a split', () => {
+  const commands = encodeCommands([{ sequence: 0, command: { type: 'put', key: b('k'), value: b('v') } }]);
+  const tail = [
+    { type: 'counts', counts: [1, 2] },
+    { type: 'execute', splits: 1, session: 0, floor: 0, after: 0, commands },
+  ].map((logged) => ({ kind: 'command', payload: encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [logged] }) }));
+  const { state } = replay({ group: 2, storage: new MemoryStateStorage(), tail });
+  expect(state.query({ type: 'get', key: b('k') })).toMatchObject({ found: { value: b('v') } });
 });

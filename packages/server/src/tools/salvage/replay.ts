@@ -11,7 +11,7 @@ import { GroupState } from '../../core/state/group-state.ts';
 import { RecordCache } from '../../core/state/key-value/record-cache.ts';
 import type { GroupStorage } from '../../core/state/side-records.ts';
 import { isCorruption } from './damage.ts';
-import { HeirState } from './heir-state.ts';
+import { FlushedState } from './flushed-state.ts';
 import type { Replica } from './replicas.ts';
 
 export interface Replayed {
@@ -44,10 +44,17 @@ export function replay(replica: Replica, wanted?: Wanted, beforeEntry?: (place: 
       return { ...replayed, unreplayed: replica.tail.length - place };
     if (entry.kind === 'stop-sign') state.skip(state.applied.index);
     else state.apply(state.applied.index, entry.payload);
-    if (cut === undefined || wanted === undefined) continue;
+    const flush = state.awaitsReload ? state.startFlush() : undefined;
+    if (flush === undefined) continue;
+    const stored = { group: replica.group, storage };
+    if (cut === undefined || wanted === undefined) {
+      // A group that `recover` has restarted empty gets the cluster's counts without a cut.
+      replayed = load(replica.group, new FlushedState(stored, flush.records));
+      continue;
+    }
     const division = new Division(replica.group, wanted.layout.routing, cut.counts);
     const heir = ancestorOf(cut.counts, wanted.group, state.splits);
-    replayed = load(heir, new HeirState(storage, state.startFlush() as CutFlush, division, heir));
+    replayed = load(heir, FlushedState.ofHeir(stored, flush as CutFlush, division, heir));
     if (heir !== replica.group) break;
   }
   return replayed;
