@@ -10,7 +10,8 @@
  * 3. Each partition pauses between its own visits, so one that is unavailable delays no other.
  * 4. Nothing is freed during a restore, which may write pages before their key.
  *
- * State: the revisions and splits seen, the due partitions, the last visit of each, and the candidates that are being settled.
+ * State: the revisions and splits seen, the due partitions, the last visit of each, and the candidates that are being
+ * settled.
  */
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Version } from '@kvorum/common';
