@@ -44,6 +44,7 @@ import { routingBugs } from './routing.js';
 import { seedBugs } from './seeds.js';
 import { sessionBugs } from './sessions.js';
 import { slowReadBugs } from './slow-reads.js';
+import { splitBugs } from './splits.js';
 import { storageBugs } from './storage.js';
 import { transactionBugs } from './transactions.js';
 import { turnBugs } from './turns.js';
@@ -58,6 +59,7 @@ const written = [
   ...seedBugs,
   ...leaderBugs,
   ...moveBugs,
+  ...splitBugs,
   ...storageBugs,
   ...slowReadBugs,
   ...sessionBugs,
