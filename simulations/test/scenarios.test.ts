@@ -14,6 +14,12 @@ it.each(sampleOf(['chaos-3', 'power-3', 'chaos-elastic', 'chaos-transactions'], 
   expect(result.figures?.ok ?? 0).toBeGreaterThan(0);
 });
 
+it('a node catches up with two splits that it has missed', () => {
+  const { complaints, marks } = runScenario(scenarios[names.indexOf('missed-splits')], { seed: 1, seconds: 1 });
+  expect(complaints).toEqual([]);
+  expect(marks['rerouted-after-split']).toBeGreaterThan(0);
+});
+
 it('the release check runs every named scenario', () => {
   const always = scenarios.filter(({ onDemand }) => onDemand !== true).map(({ name }) => name);
   const checked = new Set([...always, ...COVERAGE_PLAN.flatMap((stage) => stage.scenarios)]);

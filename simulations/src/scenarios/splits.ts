@@ -56,8 +56,8 @@ export class Splits {
 
   /**
    * Asks for the next split unless one is in progress, and waits for one of its steps. The split then meets a crash, a
-   * request to cancel, lost replies, or the scenario's own `fault`. `burst` starts operations, which meet the commit and
-   * that step.
+   * request to cancel, lost replies, or the scenario's own `fault`. `burst` starts operations, which meet the commit
+   * and that step.
    */
   strike(fault: () => void, burst = (): void => void this.#run.load.burst(this.#random.int(1, 12))): void {
     const { world, roster, operator, nemesis } = this.#run;
