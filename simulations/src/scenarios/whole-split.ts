@@ -1,6 +1,7 @@
 /** The run whose crash points cover a whole split: the plan, the copy, the commit, the cut and the children's start. */
 import type { Story } from '../run/crash-points.ts';
 import { elastic } from './changes.ts';
+import { BURST_OPERATIONS } from './chaos.ts';
 import { Splits } from './splits.ts';
 
 export const wholeSplit: Story = {
@@ -16,8 +17,8 @@ export const wholeSplit: Story = {
     arm();
     splits.complete();
     run.world.runFor(100);
-    run.load.stop();
     run.heal();
+    run.load.burst(BURST_OPERATIONS);
     run.finish({ okShareMin: 0.1, okRateMin: 0 });
   },
 };
