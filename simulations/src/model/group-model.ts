@@ -67,7 +67,7 @@ export interface Cut {
   readonly heir: GroupId;
   /** Every count of partitions, including the new one. */
   readonly counts: readonly number[];
-  ownerOf(key: string): GroupId;
+  readonly ownerOf: (key: string) => GroupId;
 }
 
 export class GroupModel {
