@@ -30,8 +30,8 @@ export interface Wanted {
 }
 
 /**
- * Returns the state after the replica's log. Nothing flushes it. At a cut, the replay follows the wanted group, and ends
- * if that is a child, whose log is elsewhere. Throws CorruptRecord or UnknownFormat.
+ * Returns the state after the replica's log. Nothing flushes it. At a cut, the replay follows the wanted group, and
+ * ends if that is a child, whose log is elsewhere. Throws CorruptRecord or UnknownFormat.
  */
 export function replay(replica: Replica, wanted?: Wanted, beforeEntry?: (place: number) => void): Replayed {
   let replayed = load(replica.group, replica.storage);
