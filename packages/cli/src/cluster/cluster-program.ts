@@ -21,9 +21,6 @@ import { collectAddresses, parseClientName } from '../arguments/flag-values.ts';
 import type { Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
 
-/** Whether the help leaves out `set partitions`. */
-const HIDES_SPLITS = true;
-
 const splitHelp = `
 Each node first copies its data while the cluster serves, so it needs as much free disk space as it has data. Until then,
 "kvorum cluster cancel" stops the split. Writes then pause briefly. Partitions never merge, more transactions span
@@ -51,6 +48,7 @@ Examples:
   kvorum cluster clients --token-name shop --disconnect
   kvorum cluster add 10.0.0.4:45678 10.0.0.5:45678 -s 10.0.0.1:45678
   kvorum cluster set replication 5 --dry-run
+  kvorum cluster set partitions 12
   kvorum cluster set leaders single n2
   kvorum cluster set history --age 7d --size 4GiB --keep-previous config/
   kvorum cluster set quota logs/ --size 16GiB
@@ -111,14 +109,14 @@ function addCommands(program: Command, run: RunAction): void {
   changeCommand('rebalance', 'even out replicas and leaders, and spread each group over zones and hosts').action(
     (flags: ChangeFlags) => change({ type: 'rebalance' }, flags),
   );
-  const set = changeCommand('set', 'change a setting: replication, leaders, history, quota or backup-interval');
+  const set = changeCommand('set', 'change replication, partitions, leaders, history, quota or backup-interval');
   set
     .command('replication')
     .description('give every group N replicas')
     .argument('<N>', 'an odd number, at most the number of nodes', parseFactor)
     .action((factor: number) => change({ type: 'replication', factor }, set.opts()));
   set
-    .command('partitions', { hidden: HIDES_SPLITS })
+    .command('partitions')
     .description('split the partitions until there are N')
     .argument('<N>', 'the present count times a whole number from 2 to 16', parseCount)
     .addHelpText('after', splitHelp)

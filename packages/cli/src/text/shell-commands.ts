@@ -17,7 +17,7 @@ const CLUSTER_COMMANDS = [
   'recover',
   'finalize',
 ];
-const SETTINGS = ['quota', 'history', 'replication'];
+const SETTINGS = ['quota', 'history', 'replication', 'partitions'];
 /** What precedes "kvorum" in a pasted line. */
 const LAUNCHERS = ['$', 'sudo', 'npx'];
 

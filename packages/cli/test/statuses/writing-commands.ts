@@ -212,6 +212,10 @@ export const writingCommands: Record<string, WritingCommand> = {
     changes,
   ),
   'cluster set replication': { ...plain(change({ type: 'replication', factor: 3 }), members), options: threeNodes },
+  'cluster set partitions': plain(change({ type: 'partitions', count: 4 }), async (client) => {
+    await endOfChange(client);
+    return client.layout?.groups.length;
+  }),
   'cluster drain': { ...plain(change({ type: 'drain', nodes: ['n2'] }), members), options: { clusterSize: 2 } },
   'cluster set leaders': plain(change({ type: 'leaders', mode: 'single' }), async (client) => {
     await client.cluster.progress();

@@ -492,7 +492,7 @@ function warnOfIgnoredFlags(flags: ServerFlags, { formed }: Node): void {
   const size = `${pluralize(formed.nodes, 'node')} and ${pluralize(formed.partitions, 'partition')}`;
   logger.warn(
     `the cluster already exists, with ${size}; --cluster-size, --replication and ` +
-      '--partitions count only when a cluster is formed. "kvorum cluster" changes its nodes and its replication factor',
+      '--partitions count only when a cluster is formed. "kvorum cluster" changes all three',
   );
 }
 
