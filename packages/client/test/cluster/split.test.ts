@@ -32,21 +32,10 @@ describe('the plan', () => {
     });
   });
 
-  it('is refused for a short disk, a restore or an old version, before anything starts', async () => {
-    const short = accepting();
-    short.fieldsOf = (node) => ({ splitNeeds: { bytes: 2048, spareBytes: node === 3 ? 1024 : 4096, durationMs: 1 } });
-    const restoring = accepting();
-    restoring.reportOf = () => ({
-      restore: { digest: '', clusterId: '', madeMs: 0, keys: 2, restored: 1, resumable: true },
-    });
-    for (const [cluster, reason] of [
-      [short, /n3 needs 2 ?KiB and can spare 1 ?KiB; free some space/],
-      [restoring, /a restore is unfinished/],
-      [accepting({ ...start, clusterVersion: 7 }), /kvorum cluster finalize/],
-    ] as const) {
-      await expect(cluster.api.change(request)).rejects.toThrow(reason);
-      expect(cluster.changes).toEqual([]);
-    }
+  it('is refused for an old version, whose nodes could not decode the change', async () => {
+    const cluster = accepting({ ...start, clusterVersion: 7 });
+    await expect(cluster.api.change(request)).rejects.toThrow(/kvorum cluster finalize/);
+    expect(cluster.changes).toEqual([]);
   });
 });
 

@@ -85,6 +85,8 @@ export type NodeStatus = {
   readonly shadows?:
     | { readonly isReady: boolean; readonly copiedBytes: number; readonly totalBytes: number }
     | undefined;
+  /** Every count of partitions up to the last cut in this member's states and logs. Absent if they hold no cut. */
+  readonly loggedCounts?: readonly number[] | undefined;
   readonly transactionAttempts?: TransactionAttempts;
   /** The faults that the node foresees, each as a sentence with its remedy. */
   readonly warnings?: readonly string[];

@@ -49,7 +49,6 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
       const context = await contextOf(options);
       const before = await surveyBeforeChange(context);
       const change = await resolveChange(context, before.layout, request);
-      // The plan of a split also checks the disks of all nodes.
       const split = change.type === 'partitions' ? (await planChange(context, before, change)).split : undefined;
       const accepted = await submitChange(context, before, change, false);
       await awaitChange(context, change, accepted, options.onProgress);

@@ -1,11 +1,7 @@
-/**
- * Describes what a split costs, and refuses one that the nodes' statuses rule out. The member that gets the change
- * checks the rest. Stateless.
- */
+/** Describes what a split costs. The member that gets the change refuses one that must not start. Stateless. */
 import type { Layout } from '@kvorum/common';
-import { KvorumError, nodeName } from '@kvorum/common';
-import { plannedCountsOf, showSize, supports } from '@kvorum/common/internal';
-import { badRequest } from '../../calls/options/arguments.ts';
+import { KvorumError } from '@kvorum/common';
+import { plannedCountsOf, supports } from '@kvorum/common/internal';
 import type { SplitPlan } from '../cluster.ts';
 import type { NodeClients } from '../status/survey-clients.ts';
 import { surveyClients } from '../status/survey-clients.ts';
@@ -20,7 +16,7 @@ export function requireSplits(layout: Layout): void {
   );
 }
 
-/** Returns the plan of the split that `after` prepares, if any. Throws if that split is new and must not start. */
+/** Returns the plan of the split that `after` prepares, if any. */
 export async function planSplit(
   context: ClusterContext,
   before: Survey,
@@ -30,10 +26,6 @@ export async function planSplit(
   if (to === undefined) return undefined;
   const needs = [...before.statuses].flatMap(([node, { splitNeeds }]) => (splitNeeds ? { node, ...splitNeeds } : []));
   const disks = needs.map(({ node, bytes, spareBytes }) => ({ node, neededBytes: bytes, spareBytes }));
-  if (plannedCountsOf(before.layout) === undefined) {
-    refuseRestore(before);
-    refuseShortDisks(disks);
-  }
   const lists = await listClients(context);
   const clients = lists.flatMap(({ node, groups }) =>
     groups.flatMap(({ address, token, name, outdatedConnections: connections }) =>
@@ -58,25 +50,4 @@ async function listClients(context: ClusterContext): Promise<NodeClients[]> {
     if (error instanceof KvorumError && error.code === 'unsupported') return [];
     throw error;
   }
-}
-
-export function hasUnfinishedRestore({ statuses }: Survey): boolean {
-  return [...statuses.values()].some(({ groups }) => groups.some(({ restore }) => restore !== undefined));
-}
-
-function refuseRestore(survey: Survey): void {
-  if (!hasUnfinishedRestore(survey)) return;
-  throw badRequest('a restore is unfinished; finish or abandon it as "kvorum cluster status" says, and then split');
-}
-
-function refuseShortDisks(disks: SplitPlan['disks']): void {
-  const shortages = disks.flatMap(({ node, neededBytes, spareBytes = Infinity }) =>
-    neededBytes > spareBytes
-      ? `${nodeName(node)} needs ${showSize(neededBytes)} and can spare ${showSize(spareBytes)}`
-      : [],
-  );
-  if (shortages.length === 0) return;
-  throw badRequest(
-    `a split needs disk space for a second copy of each node's data, but ${shortages.join(', ')}; free some space there or add nodes, and repeat the command`,
-  );
 }

@@ -6,7 +6,6 @@ import { nodeName } from '@kvorum/common';
 import { dataGroups, plannedCountsOf, splitsOf } from '@kvorum/common/internal';
 import type { SplitProgress } from '../cluster.ts';
 import type { Survey } from '../status/survey.ts';
-import { hasUnfinishedRestore } from './split-plan.ts';
 import { STALLED_MS } from './stall-blocker.ts';
 
 export function describeSplit(survey: Survey): SplitProgress | undefined {
@@ -31,7 +30,8 @@ export function splitBlocker(survey: Survey, { stage }: SplitProgress): string |
     if (group === undefined || stalled.length === 0) return undefined;
     return `group ${group} has not started since the split; see the server logs of its members`;
   }
-  if (hasUnfinishedRestore(survey)) return 'a restore is unfinished; finish or abandon it, or cancel the change';
+  const isRestoring = [...statuses.values()].some(({ groups }) => groups.some(({ restore }) => restore !== undefined));
+  if (isRestoring) return 'a restore is unfinished; finish or abandon it, or cancel the change';
   const stuck = stalled.find(({ shadows }) => shadows?.isReady === false);
   if (stuck !== undefined)
     return `${nodeName(stuck.node)} makes no progress with its copy; see the server log there, or cancel the change`;

@@ -26,14 +26,23 @@ import {
   sampleDown,
   targetNodes,
 } from './roster.ts';
+import type { SplitFacts } from './split.ts';
 import { beginSplit, hasCommittedSplit, refuseDuringSplit } from './split.ts';
 import { Vacancies } from './vacancies.ts';
 
+interface WithFacts {
+  /** The facts of the members that have answered. Default: none. */
+  readonly facts?: readonly SplitFacts[];
+}
+
+type SetPartitions = Extract<ClusterChange, { type: 'partitions' }> & WithFacts;
+
 /** A change whose addresses have been resolved to spares. */
 export type ResolvedChange =
-  | Exclude<ClusterChange, { type: 'add' | 'recover' }>
+  | Exclude<ClusterChange, { type: 'add' | 'recover' | 'partitions' }>
   /** `spares` are those that the recovery may use. Default: none. */
-  | (Extract<ClusterChange, { type: 'recover' }> & { readonly spares?: readonly Spare[] })
+  | (Extract<ClusterChange, { type: 'recover' }> & WithFacts & { readonly spares?: readonly Spare[] })
+  | SetPartitions
   | { readonly type: 'add'; readonly spares: readonly Spare[] }
   /** Declares the node lost, and rebuilds its replicas on the spare. */
   | { readonly type: 'replace'; readonly node: NodeId; readonly spare: Spare };
@@ -71,7 +80,7 @@ export function applyChange(layout: Layout, change: ResolvedChange, view: Change
     case 'replication':
       return setReplication(layout, change.factor, isDown, plan);
     case 'partitions':
-      return setPartitions(layout, change.count, { ...view, isDown }, plan);
+      return setPartitions(layout, change, { ...view, isDown }, plan);
     case 'replace':
       return replace(layout, change.node, change.spare, isDown);
     case 'cancel':
@@ -199,9 +208,15 @@ function setReplication(layout: Layout, factor: number, isDown: IsDown, plan?: P
   return begin(layout, replan(layout, { rebalance: true, replication: factor }, isDown, plan), isDown);
 }
 
-function setPartitions(layout: Layout, count: number, view: ChangeView, plan?: Planner): ChangeOutcome {
+function setPartitions(
+  layout: Layout,
+  { count, facts = [] }: SetPartitions,
+  view: ChangeView,
+  plan?: Planner,
+): ChangeOutcome {
   if (count === layout.goal?.partitions) return { layout };
-  if (count !== layout.groups.length - 1) return beginSplit(layout, count, (node) => view.isFull?.(node) === true);
+  if (count !== layout.groups.length - 1)
+    return beginSplit(layout, count, (node) => view.isFull?.(node) === true, facts);
   // The rebalance after the split may have been cancelled.
   const mayBeUneven = layout.failure !== undefined && layout.formerCounts !== undefined;
   return mayBeUneven ? rebalance(layout, view.isDown, plan) : { layout };

@@ -9,7 +9,8 @@
  * 4. It starts planned moves, up to `movesPerNodeMax` per target, and first for the groups with the fewest live
  *    members. A move waits while a target is down, or while its old or its new members lack a quorum.
  *
- * A split (split.ts) suspends these steps. Healing cancels one that has not committed, and waits for one that has.
+ * A split (split.ts) suspends these steps, unless a node is dead or leaving. Healing then cancels a split that has not
+ * committed. After the commit, it moves only the groups that the split no longer pins.
  *
  * Only a group's log knows whether a started move has reached its stop-sign. So a started move stays in the layout,
  * even if it is cancelled, until the group ends it or is recovered.
@@ -17,7 +18,7 @@
  * Invariant: the planner runs only in a call that returns a layout, so a cluster that is idle or stuck costs one scan
  * of its groups.
  */
-import type { GroupLayout, Layout, NodeId } from '@kvorum/common';
+import type { GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
 import { newcomersOf, nodeNames } from '@kvorum/common/internal';
 import { heal } from './heal.ts';
@@ -47,6 +48,8 @@ export interface CoordinatorView {
   readonly movesPerNodeMax: number;
   /** The step of a split that the nodes' reports allow. Default: none. */
   readonly splitStep?: 'commit' | 'finish' | undefined;
+  /** The groups that a committed split keeps from moving. Default: none. */
+  readonly pinned?: readonly GroupId[];
 }
 
 /**
@@ -61,11 +64,12 @@ export function coordinate(layout: Layout, view: CoordinatorView, plan?: Planner
 }
 
 function coordinateSplit(layout: Layout, view: CoordinatorView, plan?: Planner): Layout | undefined {
-  if (hasCommittedSplit(layout)) {
-    if (view.splitStep !== 'finish' || layout.goal === undefined) return undefined;
-    return nextEpoch(layout, { ...layout, goal: without(layout.goal, 'partitions') });
-  }
   const isAnyDead = layout.nodes.some(({ id }) => view.isDead(id));
+  if (hasCommittedSplit(layout)) {
+    if (view.splitStep === 'finish' && layout.goal !== undefined)
+      return nextEpoch(layout, { ...layout, goal: without(layout.goal, 'partitions') });
+    return isAnyDead || leavingNodes(layout).size > 0 ? coordinateMoves(layout, view, plan) : undefined;
+  }
   const healed = isAnyDead ? coordinateMoves(without(layout, 'goal'), view, plan) : undefined;
   const dead = healed?.nodes.filter(({ leaving }) => leaving === 'dead').map(({ id }) => id) ?? [];
   if (healed !== undefined && dead.length > 0) return { ...healed, failure: splitEndedByHealing(dead) };
@@ -90,7 +94,7 @@ function coordinateMoves(layout: Layout, view: CoordinatorView, plan?: Planner):
   if (healed !== kept || needsPlan(next, isDown) || needsOtherTarget(next, isDown))
     next = replan(next, next.goal ?? EVACUATE, isDown, plan);
   else next = finish(next, isDown, plan);
-  next = startMoves(next, view.movesPerNodeMax, isDown, isSilent);
+  next = startMoves(next, view, isDown, isSilent);
   return next === layout ? undefined : nextEpoch(layout, next);
 }
 
@@ -175,12 +179,13 @@ function finish(layout: Layout, isDown: IsDown, plan?: Planner): Layout {
   const vacancies = new Vacancies(layout, isDown);
   const isDone = ({ members, move, recovery }: GroupLayout): boolean =>
     move === undefined && recovery?.source === undefined && vacancies.isSettled(members);
-  if (layout.goal === undefined || !layout.groups.every(isDone)) return layout;
+  if (layout.goal === undefined || hasCommittedSplit(layout) || !layout.groups.every(isDone)) return layout;
   const planned = replan(layout, layout.goal, isDown, plan);
   return planned.groups.every(isDone) ? without(planned, 'goal') : planned;
 }
 
-function startMoves(layout: Layout, movesPerNodeMax: number, isDown: IsDown, isSilent: IsDown): Layout {
+function startMoves(layout: Layout, view: CoordinatorView, isDown: IsDown, isSilent: IsDown): Layout {
+  const { movesPerNodeMax, pinned = [] } = view;
   const inFlight = new Map<NodeId, number>();
   const reserve = (group: GroupLayout): void => {
     for (const node of newcomersOf(group)) inFlight.set(node, (inFlight.get(node) ?? 0) + 1);
@@ -189,7 +194,9 @@ function startMoves(layout: Layout, movesPerNodeMax: number, isDown: IsDown, isS
     newcomersOf(group).every((node) => !isDown(node) && (inFlight.get(node) ?? 0) < movesPerNodeMax);
   layout.groups.filter(hasStarted).forEach(reserve);
 
-  const ready = layout.groups.filter((group) => isReady(group, isSilent) && hasCapacity(group));
+  const ready = layout.groups.filter(
+    (group) => isReady(group, isSilent) && hasCapacity(group) && !pinned.includes(group.id),
+  );
   if (ready.length === 0) return layout;
   const groups = [...layout.groups];
   for (const group of ready.sort(byUrgency(leavingNodes(layout), isSilent))) {

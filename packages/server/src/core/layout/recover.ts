@@ -4,21 +4,22 @@
  * Invariant: the epoch and the recovered groups' configuration numbers jump, so they exceed any that the lost nodes
  * reached unseen.
  *
- * A split in preparation is dropped if the metadata group has survived. Otherwise the lost nodes may have committed it,
- * and a surviving log may hold its cut, so the recovery commits it too.
+ * A split in preparation is dropped if the metadata group has survived. Otherwise the lost nodes may have committed
+ * splits unseen. The recovery then commits those whose cuts are in a surviving log, or else the one in preparation.
  */
 import type { ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
-import { METADATA_GROUP } from '@kvorum/common';
-import { nodeNames } from '@kvorum/common/internal';
+import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
+import { ancestorOf, countsOf, nodeNames, SINCE, splitsOf } from '@kvorum/common/internal';
 import type { IsDown, Planner } from './moves.ts';
 import { hasQuorum, hasStarted, replan, replicationOf, without } from './moves.ts';
 import type { ChangeOutcome, Refused } from './refusal.ts';
 import { refuse, refuseUnknown } from './refusal.ts';
 import type { Spare } from './roster.ts';
 import { addNode, markNodes, nextEpoch, targetNodes, usableSpares } from './roster.ts';
-import { commitSplit } from './split.ts';
+import type { SplitFacts } from './split.ts';
+import { commitSplit, continuesCounts } from './split.ts';
 
-type Recover = Extract<ClusterChange, { type: 'recover' }>;
+type Recover = Extract<ClusterChange, { type: 'recover' }> & { readonly facts?: readonly SplitFacts[] };
 
 const JUMP = 2 ** 20;
 const RETRY = 'run "kvorum cluster recover" again';
@@ -33,12 +34,13 @@ export function recover(
   const refused = refuseRecovery(layout, change, isDown);
   if (refused !== undefined) return refused;
 
-  const partitions = layout.groups.length - 1;
   const survivors = new Map(change.groups.map(({ group, members }) => [group, members]));
-  const split = survivors.has(METADATA_GROUP) ? commitSplit(layout) : layout;
+  const split = survivors.has(METADATA_GROUP) ? withUnseenSplits(layout, change.facts ?? []) : layout;
+  const counts = countsOf(split);
   const groups = split.groups.map((group) => {
     // A child that this recovery adds shares the fate of its parent.
-    const members = survivors.get(group.id === METADATA_GROUP ? group.id : 1 + ((group.id - 1) % partitions));
+    const planned = group.id === METADATA_GROUP ? group.id : ancestorOf(counts, group.id, splitsOf(layout));
+    const members = survivors.get(planned);
     return members === undefined ? group : restart(group, members, change.revision);
   });
   // A drain in progress is abandoned, because the survivors may be needed.
@@ -61,6 +63,19 @@ export function recover(
 /** Whether the group has been recovered since it had this configuration. */
 export function isRecoveredSince({ configuration = 0 }: GroupLayout, former: number): boolean {
   return Math.floor(configuration / JUMP) > Math.floor(former / JUMP);
+}
+
+function withUnseenSplits(layout: Layout, facts: readonly SplitFacts[]): Layout {
+  const known = countsOf(layout);
+  const [logged = known] = facts
+    .map(({ loggedCounts }) => loggedCounts)
+    .filter((counts) => continuesCounts(counts, known))
+    .sort((a, b) => b.length - a.length);
+  const unseen = logged.slice(known.length);
+  if (unseen.length === 0) return commitSplit(layout);
+  // The survivors may have missed the finalize too.
+  const finalized = { ...layout, clusterVersion: Math.max(clusterVersionOf(layout), SINCE.splits) };
+  return unseen.reduce<Layout>((split, count) => commitSplit(split, count), finalized);
 }
 
 function restart(group: GroupLayout, members: readonly NodeId[], revision: number): GroupLayout {

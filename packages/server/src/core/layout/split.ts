@@ -5,11 +5,22 @@
  * 2. The commit adds the children, once every live member and a majority of each group are ready.
  * 3. The goal becomes a rebalance, once every partition has a leader that has made its cut.
  *
- * Invariant: no move starts while the goal names a split, so a child begins on its parent's members.
+ * Invariant: no replica of a parent or its children moves until all of them have had a leader after the cut, so a child
+ * begins on its parent's members.
  */
 import type { GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName, PARTITIONS_MAX } from '@kvorum/common';
-import { countsOf, plannedCountsOf, pluralize, SPLIT_FACTOR_MAX, supports } from '@kvorum/common/internal';
+import type { Counts } from '@kvorum/common/internal';
+import {
+  countsOf,
+  heirsOf,
+  plannedCountsOf,
+  pluralize,
+  showSize,
+  SPLIT_FACTOR_MAX,
+  splitsOf,
+  supports,
+} from '@kvorum/common/internal';
 import { hasQuorum, without } from './moves.ts';
 import type { ChangeOutcome, Refused } from './refusal.ts';
 import { refuse } from './refusal.ts';
@@ -25,8 +36,33 @@ export interface SplitView {
   isLed(group: GroupId): boolean;
 }
 
-export function beginSplit(layout: Layout, count: number, isFull: (node: NodeId) => boolean): ChangeOutcome {
-  const refused = refuseCount(layout.groups.length - 1, count) ?? refuseNow(layout, isFull);
+/** What a node's status says about splits. */
+export interface SplitFacts {
+  readonly node: NodeId;
+  /** The disk space that the node's shadows would take. */
+  readonly neededBytes: number;
+  readonly spareBytes: number;
+  /** Whether one of its replicas has the marker of an unfinished restore. */
+  readonly isRestoring: boolean;
+  /** The counts after the last cut in its states and logs. Empty if there is none. */
+  readonly loggedCounts: Counts;
+}
+
+const MAKE_SPACE = 'free some space there or add nodes, and repeat the command';
+/** Keeps a refusal within its size on the wire. */
+const SHORTAGES_MAX = 10;
+
+export function beginSplit(
+  layout: Layout,
+  count: number,
+  isFull: (node: NodeId) => boolean,
+  facts: readonly SplitFacts[],
+): ChangeOutcome {
+  const refused =
+    refuseCount(layout.groups.length - 1, count) ??
+    refuseNow(layout, isFull) ??
+    refuseRestore(facts) ??
+    refuseShortDisks(layout, facts);
   if (refused !== undefined) return refused;
   return { layout: nextEpoch(layout, { ...without(layout, 'failure'), goal: { rebalance: true, partitions: count } }) };
 }
@@ -57,9 +93,25 @@ export function dueSplitStep(layout: Layout, view: SplitView): 'commit' | 'finis
   return partitions.every(isPrepared) ? 'commit' : undefined;
 }
 
-/** Adds the children of the split in preparation. Each one rotates its parent's members, to spread the leaders. */
-export function commitSplit(layout: Layout): Layout {
-  const count = plannedCountsOf(layout)?.at(-1);
+/** The partitions of a committed split that must not move yet, because one of their parent's heirs has no leader. */
+export function pinnedGroups(layout: Layout, view: Pick<SplitView, 'isLed'>): GroupId[] {
+  const counts = countsOf(layout);
+  const splits = splitsOf(layout) - 1;
+  return Array.from({ length: counts[splits] as number }, (_, at) => heirsOf(counts, { group: at + 1, splits }))
+    .filter((heirs) => !heirs.every((heir) => view.isLed(heir)))
+    .flat();
+}
+
+/** Whether `counts` are the `former` ones, after any number of further splits. */
+export function continuesCounts(counts: Counts, former: Counts): boolean {
+  return former.every((count, splits) => count === counts[splits]);
+}
+
+/**
+ * Adds the children of a split, by default of the one in preparation. Each one rotates its parent's members, to spread
+ * the leaders.
+ */
+export function commitSplit(layout: Layout, count = plannedCountsOf(layout)?.at(-1)): Layout {
   if (count === undefined) return layout;
   const parents = layout.groups.slice(1);
   const groups = [...layout.groups];
@@ -114,10 +166,30 @@ function refuseNow(layout: Layout, isFull: (node: NodeId) => boolean): Refused |
   return full && refuse(lacksSpace(full.id));
 }
 
+function refuseRestore(facts: readonly SplitFacts[]): Refused | undefined {
+  if (!facts.some(({ isRestoring }) => isRestoring)) return undefined;
+  return refuse('a restore is unfinished; finish or abandon it as "kvorum cluster status" says, and then split');
+}
+
+function refuseShortDisks(layout: Layout, facts: readonly SplitFacts[]): Refused | undefined {
+  const shortages = facts
+    .filter(({ node, neededBytes, spareBytes }) => neededBytes > spareBytes && hostsPartition(layout, node))
+    .sort((a, b) => a.node - b.node)
+    .slice(0, SHORTAGES_MAX)
+    .map(
+      ({ node, neededBytes, spareBytes }) =>
+        `${nodeName(node)} needs ${showSize(neededBytes)} and can spare ${showSize(spareBytes)}`,
+    );
+  if (shortages.length === 0) return undefined;
+  return refuse(
+    `a split needs disk space for a second copy of each node's data, but ${shortages.join(', ')}; ${MAKE_SPACE}`,
+  );
+}
+
 export function hostsPartition({ groups }: Layout, node: NodeId): boolean {
   return groups.some(({ id, members }) => id !== METADATA_GROUP && members.includes(node));
 }
 
 export function lacksSpace(node: NodeId): string {
-  return `the disk of ${nodeName(node)} has no space for the second copy of its data that a split needs; free some space there or add nodes, and repeat the command`;
+  return `the disk of ${nodeName(node)} has no space for the second copy of its data that a split needs; ${MAKE_SPACE}`;
 }

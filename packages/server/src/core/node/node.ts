@@ -137,6 +137,7 @@ export class NodeCore {
       local,
       settings,
       metrics: this.#measures.metrics,
+      status: () => this.report(),
       send: (to, message) => this.#loop.send(to, message),
     });
     this.#access = new AccessControl(ports, options.security, {
@@ -522,6 +523,7 @@ export class NodeCore {
         // After a decided move, the peer is merely behind. The former process stops when it learns the layout.
         if (!this.#claim.hasMoved) this.#onDuplicate(evidence);
       },
+      onUndoneSplit: (reason) => this.#abort(reason),
       onDelayed: () => this.#endpoint.reportDelay(),
       onAlone: () => this.#joiner.startIfIdle(),
       onForgotten: (witness, count) => this.#recovery.onStaleData(groups, witness, count),

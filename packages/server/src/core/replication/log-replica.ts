@@ -104,11 +104,11 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#codec = protocol.codec;
     const machine = seat.createMachine(group, stateStorage, changes);
     this.#state = new GroupState(group, stateStorage, machine, { settings, metrics, changes });
-    this.cuts = new Cuts(seat, this.#state);
     this.#isLearner = seat.isLearner;
     const { log, stamp, writeOf } = openLog(protocol, seat, this.#state);
     this.#log = log;
     this.#writeOf = writeOf;
+    this.cuts = new Cuts(seat, this.#state, log);
     this.#upgradeDowntime = new UpgradeDowntime(seat, log, this.#state);
     const suspendedMs = (): number => seat.suspendedMs() + this.#upgradeDowntime.countedMs;
     this.#time = new TickSchedule(extended(seat, { suspendedMs }), this.#log, this.#state, stamp);

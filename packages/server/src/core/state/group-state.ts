@@ -173,6 +173,11 @@ export class GroupState {
     return this.#splits;
   }
 
+  /** Every count of partitions up to the latest of those cuts. Undefined before the first. @internal */
+  get counts(): readonly number[] | undefined {
+    return this.#counts.value;
+  }
+
   /** Whether the last entry has changed the splits. The state must then be flushed and reloaded. @internal */
   get awaitsReload(): boolean {
     return this.#awaitsReload;

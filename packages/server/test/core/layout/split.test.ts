@@ -8,7 +8,7 @@ import { coordinate } from '../../../src/core/layout/coordinate.ts';
 import { encodeLayout } from '../../../src/core/layout/replicated-layout.ts';
 import { rollBack } from '../../../src/core/layout/roll-back.ts';
 import type { SplitView } from '../../../src/core/layout/split.ts';
-import { dueSplitStep } from '../../../src/core/layout/split.ts';
+import { dueSplitStep, pinnedGroups } from '../../../src/core/layout/split.ts';
 import { changed, cluster, settle, spare, step, viewOf } from '../cluster/changes/layouts.ts';
 
 const clusterOf = (nodes: number, partitions: number): Layout => ({
@@ -112,11 +112,24 @@ describe('another change', () => {
     expect(rollBack(committed, 'a full disk')).toBeUndefined();
   });
 
-  it('that heals cancels the split before its commit, and waits after it', () => {
+  it('that heals cancels the split before its commit', () => {
     const healing = step(preparing, { dead: [1] });
     expect([healing.goal, healing.failure]).toEqual([{ rebalance: false }, expect.stringContaining('replicas of n1')]);
-    expect(step(committed, { dead: [1] })).toBe(committed);
-    expect(settle(after(committed, 'finish'), { dead: [1] }).nodes).toHaveLength(3);
+  });
+
+  it('that heals after the commit moves only the heirs of which all have a leader', () => {
+    const dead = committed.groups[1]?.members.find((node) => committed.groups[2]?.members.includes(node)) ?? 0;
+    const pinned = pinnedGroups(committed, { isLed: (group) => group !== 3 });
+    expect(pinned).toEqual([1, 3]);
+    const healing = coordinate(committed, { ...viewOf({ dead: [dead] }), movesPerNodeMax: 9, pinned }) ?? committed;
+    expect(healing.groups.slice(1).map(({ move }) => move?.state)).toEqual([
+      'planned',
+      'copying',
+      'planned',
+      'copying',
+    ]);
+    const healed = settle(healing, { dead: [dead] });
+    expect([healed.nodes.length, healed.goal?.partitions]).toEqual([3, 4]);
   });
 
   it('cannot heal a cluster of three, so the split goes on without the dead node', () => {
@@ -126,10 +139,10 @@ describe('another change', () => {
 });
 
 describe('a recovery', () => {
-  function recovered(layout: Layout, groups: number[]): Layout {
+  function recovered(layout: Layout, groups: number[], ...logs: number[][]): Layout {
     const restarts = groups.map((group) => ({ group, members: [3] }));
     const change = { type: 'recover', epoch: layout.epoch, lost: [1, 2], revision: 9, groups: restarts } as const;
-    return changed(layout, change, { down: [1, 2] });
+    return changed(layout, { ...change, facts: logs.map((loggedCounts) => ({ loggedCounts })) }, { down: [1, 2] });
   }
   const preparing = changed(clusterOf(3, 1), into(2));
 
@@ -137,6 +150,15 @@ describe('a recovery', () => {
     const { groups, goal, formerCounts } = recovered(preparing, [0, 1]);
     expect([formerCounts, goal?.partitions]).toEqual([[1], 2]);
     expect(groups[2]).toMatchObject({ members: [3], recovery: { source: 3 } });
+  });
+
+  it('prefers the longest logged counts that continue those of the layout', () => {
+    const { groups, formerCounts } = recovered(preparing, [0, 1], [], [1, 3], [2, 4, 8, 16], [1, 3, 6]);
+    expect([formerCounts, groups.map(({ members }) => members)]).toEqual([[1, 3], Array(7).fill([3])]);
+  });
+
+  it('raises the cluster version along with a logged split', () => {
+    expect(recovered({ ...clusterOf(3, 1), clusterVersion: 7 }, [0, 1], [1, 2]).clusterVersion).toBe(8);
   });
 
   it('drops a split that the metadata group has not committed', () => {

@@ -1,18 +1,31 @@
 /**
- * Serves the `change` requests of operators, at any member: resolves the addresses to add, applies the change to the
- * layout, and proposes the result until the metadata group stores it.
+ * Serves the `change` requests of operators, at any member: resolves the addresses to add, asks the members what a
+ * split or a recovery must know, applies the change to the layout, and proposes the result until it is stored.
  *
  * State: the timers of the requests in flight. Invariants: each request is answered once; a change is reported as
  * started only once its layout is durable; each attempt applies the change to the latest known layout, which is safe
  * because changes are idempotent.
  */
-import type { Address, CancelTimer, Clock, ClusterChange, Layout, NodeId, ReplyBody, Timings } from '@kvorum/common';
+import type {
+  Address,
+  CancelTimer,
+  Clock,
+  ClusterChange,
+  Layout,
+  NodeId,
+  NodeLayout,
+  ReplyBody,
+  Timings,
+} from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
+import type { NodeStatus } from '@kvorum/common/internal';
+import { nodeNames } from '@kvorum/common/internal';
 import type { ResolvedChange } from '../../layout/apply-change.ts';
 import { applyChange } from '../../layout/apply-change.ts';
 import { refuseUnsupported } from '../../layout/refusal.ts';
 import type { Spare } from '../../layout/roster.ts';
 import { sampleDown } from '../../layout/roster.ts';
+import type { SplitFacts } from '../../layout/split.ts';
 import { layoutRecord } from '../membership/identity.ts';
 import type { Member, ThisNode } from '../membership/member.ts';
 import type { NodeCaller } from '../peers/node-caller.ts';
@@ -22,7 +35,9 @@ import { examineSpare } from './examine-spare.ts';
 import type { Planning } from './planning.ts';
 import { proposeLayout } from './propose-layout.ts';
 import { QuotaChanges } from './quota-changes.ts';
+import { askForSplitFacts, splitFactsIn } from './split-facts.ts';
 
+type Recover = Extract<ResolvedChange, { type: 'recover' }>;
 type Reply = (body: ReplyBody) => void;
 
 export interface ChangeHost {
@@ -31,6 +46,7 @@ export interface ChangeHost {
   readonly arrivals: Arrivals;
   /** The advertised address of this node. */
   readonly address: Address;
+  status(): NodeStatus;
   /** The spares that this node has heard of. Some may have stopped since. */
   spares(layout: Layout): readonly Spare[];
   /** Only the members of the metadata group hear of full disks. Clients prefer its leader. */
@@ -39,6 +55,8 @@ export interface ChangeHost {
 
 /** How long a request waits for the failure detector: to judge all nodes after a start, or to withdraw a suspicion. */
 const DETECTION_ROUNDS_MAX = 10;
+/** Keeps a refusal within its size on the wire. */
+const NAMES_MAX = 20;
 
 const NOT_A_MEMBER = refusal('unavailable', 'this node is not a member of a cluster; send the change to a member');
 const CANNOT_SPLIT = refusal(
@@ -77,6 +95,8 @@ export class ChangeRequests {
       );
     }
     if (change.type === 'quotas' && !dryRun) return this.#quotas.add(change.quotas, reply);
+    if (change.type === 'partitions')
+      return this.#askMembers([], (facts) => this.#start({ ...change, facts }, dryRun, reply));
     if (change.type !== 'recover') return this.#start(change, dryRun, reply);
     // Join requests are no reliable sign of life now: a spare may be waiting for the lost nodes to answer, or have been
     // lost with them.
@@ -85,12 +105,36 @@ export class ChangeRequests {
     const isKnown = (spare: Spare): boolean => known.some(({ instance }) => instance === spare.instance);
     this.#examine(
       known.map(({ address }) => address),
-      (spares) => this.#start({ ...change, spares: spares.filter(isKnown) }, dryRun, reply),
+      (spares) => this.#startRecovery({ ...change, spares: spares.filter(isKnown) }, dryRun, reply),
     );
   }
 
   stop(): void {
     for (const cancel of this.#timers) cancel();
+  }
+
+  /** Without the metadata group, only the survivors' logs may know of a split. */
+  #startRecovery(change: Recover, dryRun: boolean, reply: Reply): void {
+    if (!restartsMetadata(change)) return this.#start(change, dryRun, reply);
+    this.#askMembers(change.lost, (facts, silent) => {
+      if (silent.length === 0) return this.#start({ ...change, facts }, dryRun, reply);
+      const cause = `cannot get the status of ${nodeNames(silent.slice(0, NAMES_MAX))}`;
+      reply(refusal('unavailable', `${cause}; repair the links between the survivors, and repeat the command`));
+    });
+  }
+
+  /** Collects the facts of this node, and of the other members that are neither lost nor suspected. */
+  #askMembers(lost: readonly NodeId[], done: (facts: readonly SplitFacts[], silent: readonly NodeId[]) => void): void {
+    const { local, caller } = this.#host;
+    const { groups } = local;
+    if (groups === undefined) return done([], []);
+    const isAsked = ({ id, leaving }: NodeLayout): boolean =>
+      id !== groups.self && leaving !== 'lost' && !lost.includes(id) && !groups.suspects(id);
+    const others = groups.layout.nodes.filter(isAsked);
+    askForSplitFacts(caller, others, (facts) => {
+      const silent = others.map(({ id }) => id).filter((id) => !facts.some(({ node }) => node === id));
+      done([splitFactsIn(groups.self, this.#host.status()), ...facts], silent);
+    });
   }
 
   /**
@@ -213,7 +257,7 @@ export class ChangeRequests {
   #store(groups: Member, change: ResolvedChange, layout: Layout, answer: Reply, retry: () => void): void {
     const { local } = this.#host;
     const succeed = (): void => answer({ type: 'layout', layout });
-    if (change.type === 'recover' && change.groups.some(({ group }) => group === METADATA_GROUP)) {
+    if (change.type === 'recover' && restartsMetadata(change)) {
       // No quorum can decide this layout. The other survivors learn it from this node's heartbeats.
       groups.adoptLayout(layout);
       return local.persist([layoutRecord(groups.layout)], succeed);
@@ -233,4 +277,8 @@ export class ChangeRequests {
     this.#timers.add(cancel);
     return cancel;
   }
+}
+
+function restartsMetadata({ groups }: Recover): boolean {
+  return groups.some(({ group }) => group === METADATA_GROUP);
 }

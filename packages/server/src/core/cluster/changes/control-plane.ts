@@ -59,6 +59,7 @@ export interface ControlHost {
   readonly local: ThisNode;
   readonly settings: Settings;
   readonly metrics: Metrics;
+  status(): NodeStatus;
   send(to: NodeId, message: ControlMessage): void;
 }
 
@@ -92,6 +93,7 @@ export class ControlPlane {
       caller: this.#caller,
       arrivals: this.#arrivals,
       address: options.address,
+      status: () => host.status(),
       spares: (layout) => this.#spares.candidates(layout),
       isFull: (node) => this.#current?.coordinator.isFull(node) ?? false,
     });
@@ -104,12 +106,14 @@ export class ControlPlane {
   }
 
   /** The control plane's fields of the status report. Only a member has them. */
-  get status(): Pick<NodeStatus, 'spares' | 'removed' | 'changeIdleMs' | 'splitNeeds' | 'shadows'> {
+  get status(): Pick<NodeStatus, 'spares' | 'removed' | 'changeIdleMs' | 'splitNeeds' | 'shadows' | 'loggedCounts'> {
     const member = this.#member();
     if (member === undefined) return {};
     const { layout, shadows } = member;
     const { bytes, spareBytes, durationMs } = shadows.needs;
     const { report } = shadows;
+    const logged = [...member.replicas.values()].map(({ cuts }) => cuts?.loggedCounts ?? []);
+    const [loggedCounts] = logged.filter(({ length }) => length > 0).sort((a, b) => b.length - a.length);
     const describe = (node: Spare): OutsiderStatus => ({
       ...node,
       address: formatAddress(node.address),
@@ -121,6 +125,7 @@ export class ControlPlane {
       changeIdleMs: this.#idle.stalledForMs(layout.epoch),
       splitNeeds: { bytes, spareBytes: spareBytes === Infinity ? undefined : Math.floor(spareBytes), durationMs },
       shadows: report && { isReady: report.isReady, copiedBytes: report.copiedBytes, totalBytes: report.totalBytes },
+      loggedCounts,
     };
   }
 

@@ -11,7 +11,7 @@ import { newcomersOf, plannedCountsOf } from '@kvorum/common/internal';
 import type { CoordinatorView } from '../../layout/coordinate.ts';
 import { coordinate } from '../../layout/coordinate.ts';
 import { cancelChange, rollBack } from '../../layout/roll-back.ts';
-import { dueSplitStep, hasCommittedSplit, hostsPartition, lacksSpace } from '../../layout/split.ts';
+import { dueSplitStep, hasCommittedSplit, hostsPartition, lacksSpace, pinnedGroups } from '../../layout/split.ts';
 import type { Member } from '../membership/member.ts';
 import type { Arrivals } from './arrivals.ts';
 import type { Planning } from './planning.ts';
@@ -113,7 +113,7 @@ export class Coordinator {
     const dead = mayJudge ? down.filter((id) => witnesses.silentForMs(id) >= timings.deadAfterMs) : [];
     const lost = mayJudge ? down.filter((id) => witnesses.silentForMs(id) >= timings.lostAfterMs) : [];
     const spares = mayJudge ? this.#observations.spares.waiting(layout) : [];
-    const splitStep = this.#dueSplitStep(layout);
+    const split = this.#viewOfSplit(layout);
 
     const input = [
       layout.epoch,
@@ -122,7 +122,8 @@ export class Coordinator {
       lost.join(),
       dead.join(),
       spares.map(({ instance }) => instance).join(),
-      splitStep,
+      split.splitStep,
+      split.pinned?.join(),
     ].join(' ');
     if (input === this.#idleInput) return;
     const view: CoordinatorView = {
@@ -132,7 +133,7 @@ export class Coordinator {
       isDead: (node) => dead.includes(node),
       spares,
       movesPerNodeMax: limits.movesPerNodeMax,
-      splitStep,
+      ...split,
     };
     const isWanted = (): boolean => this.#leadingSinceMs !== undefined && groups.layout === layout;
     this.#planning.run(
@@ -141,15 +142,16 @@ export class Coordinator {
       (next) => {
         if (next !== undefined) return this.#propose(next);
         this.#idleInput = input;
-        if (!hasCommittedSplit(layout)) this.#warnOfUnhealed(layout, dead);
+        this.#warnOfUnhealed(layout, dead);
       },
     );
   }
 
-  #dueSplitStep(layout: Layout): CoordinatorView['splitStep'] {
-    if (layout.goal?.partitions === undefined) return undefined;
-    const isLive = (node: NodeId): boolean => this.#groups.answers(node);
-    return dueSplitStep(layout, this.#observations.splitReports.viewUnder(layout, isLive));
+  #viewOfSplit(layout: Layout): Pick<CoordinatorView, 'splitStep' | 'pinned'> {
+    if (layout.goal?.partitions === undefined) return {};
+    const reports = this.#observations.splitReports.viewUnder(layout, (node) => this.#groups.answers(node));
+    const pinned = hasCommittedSplit(layout) ? pinnedGroups(layout, reports) : [];
+    return { splitStep: dueSplitStep(layout, reports), pinned };
   }
 
   #cancelSplitIfShort(layout: Layout): Layout | undefined {

@@ -22,7 +22,9 @@ import { clusterVersionOf, formatAddress, isSameAddress, METADATA_GROUP, nodeNam
 import { countsOf } from '@kvorum/common/internal';
 import { majorityOf } from '@kvorum/consensus';
 import { applyChange } from '../../layout/apply-change.ts';
+import { isRecoveredSince } from '../../layout/recover.ts';
 import { layoutChange, storedLayout } from '../../layout/replicated-layout.ts';
+import { continuesCounts } from '../../layout/split.ts';
 import type { Waiter } from '../../messages/waiter.ts';
 import { mark } from '../../support/marks.ts';
 import type { Heartbeats } from '../peers/heartbeats.ts';
@@ -46,6 +48,7 @@ interface LayoutOptions {
   readonly layout: Layout;
   readonly protocols: ProtocolTable;
   readonly settings: Settings;
+  readonly onUndoneSplit: (reason: string) => void;
 }
 
 export interface LayoutHost {
@@ -63,6 +66,10 @@ export interface LayoutHost {
 
 /** A larger jump of the epoch indicates corruption or a foreign program. */
 const EPOCH_LEAP_MAX = 2 ** 32;
+
+const UNDONE_SPLIT =
+  '"kvorum cluster recover" has given this node up, and the survivors did not know of its last split. ' +
+  'Keep its data directory if you need the writes that they lack, and start the server with an empty --data-dir';
 
 export class LayoutManager {
   readonly #ports: LayoutPorts;
@@ -89,6 +96,8 @@ export class LayoutManager {
   /** Adopts the layout if it is a newer, valid layout of this cluster. */
   adopt(layout: Layout): void {
     if (layout.epoch <= this.#layout.epoch || layout.clusterId !== this.#layout.clusterId) return;
+    // The node can neither adopt such a layout, nor go on serving beside the recovered cluster.
+    if (undoesSplit(layout, this.#layout)) return this.#options.onUndoneSplit(UNDONE_SPLIT);
     const problem = this.#whyInvalid(layout);
     if (problem !== undefined) {
       this.#ports.logger.error(`rejected the layout of epoch ${layout.epoch}: ${problem}`, { event: 'layout.refused' });
@@ -219,7 +228,7 @@ export class LayoutManager {
     if (highestNumberIn(layout) > highestNumberIn(this.#layout) + EPOCH_LEAP_MAX)
       return 'a node ID or configuration number is implausibly high';
     if (layout.nodes.some(({ id }) => id > (layout.nodeIds?.last ?? id))) return 'it would assign a node ID twice';
-    if (layout.routing !== this.#layout.routing || !continuesCounts(layout, this.#layout))
+    if (layout.routing !== this.#layout.routing || !continuesCounts(countsOf(layout), countsOf(this.#layout)))
       return 'it changes the partitioning of the keys';
     if (layout.nodes.some((node) => node.id === self && node.instance !== instance))
       return "it gives this node's ID to another data directory";
@@ -239,10 +248,11 @@ export class LayoutManager {
   }
 }
 
-/** Whether the layout has had the partitions of the former one, and at most split them since. */
-function continuesCounts(layout: Layout, former: Layout): boolean {
-  const counts = countsOf(layout);
-  return countsOf(former).every((count, splits) => count === counts[splits]);
+/** Whether a recovery has continued from before one of the former layout's splits. */
+function undoesSplit(layout: Layout, former: Layout): boolean {
+  const [metadata] = layout.groups;
+  const isRecovered = metadata !== undefined && isRecoveredSince(metadata, former.groups[0]?.configuration ?? 0);
+  return isRecovered && former.formerCounts !== undefined && !continuesCounts(countsOf(layout), countsOf(former));
 }
 
 /** The highest node ID or configuration number in the layout. Later layouts count up from it. */

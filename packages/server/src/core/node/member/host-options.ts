@@ -89,6 +89,8 @@ export interface HostOptions {
   readonly onLearnt: (groups: readonly GroupId[]) => void;
   /** A peer knows another process with this node's id. */
   readonly onDuplicate: (evidence: string) => void;
+  /** A recovery has given this node up, and has continued from before a split that this node has. */
+  readonly onUndoneSplit: (reason: string) => void;
   /** Called if requests have waited for a slow peer link in this heartbeat round. */
   readonly onDelayed?: () => void;
   /** No peer answers heartbeats. The cluster may have replaced this node. */

@@ -14,9 +14,12 @@
 import type { ExecuteRequest, Layout, OperationType, Problem } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
 import type { Counts } from '@kvorum/common/internal';
-import { countsOf, firstSplitsOf, splitsOf } from '@kvorum/common/internal';
+import { countsOf, firstSplitsOf, splitsOf, tryDecode } from '@kvorum/common/internal';
+import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
+import { continuesCounts } from '../../layout/split.ts';
 import { soleCommand } from '../../messages/sole-command.ts';
 import type { Batch } from '../../state/batch.ts';
+import { decodeBatch } from '../../state/batch.ts';
 import type { CutCommand } from '../../state/cut-command.ts';
 import { nextCut } from '../../state/cut-command.ts';
 import type { GroupState } from '../../state/group-state.ts';
@@ -24,17 +27,21 @@ import { hasNotSplitYet, isExemptFromSplits } from '../../state/other-splits.ts'
 import { mark } from '../../support/marks.ts';
 import type { NodeServices } from '../node-services.ts';
 
+type Log = Pick<ReplicatedLog<LogTypes>, 'compactedIndex' | 'logLength' | 'entries'>;
+
 export class Cuts {
   readonly #seat: Pick<NodeServices, 'prepareCut'>;
   readonly #state: GroupState;
+  readonly #log: Log;
   #layout: Layout | undefined;
   #layoutSplits = 0;
   #proposesFromIndex = 0;
   #isWaiting = false;
 
-  constructor(seat: Pick<NodeServices, 'prepareCut'>, state: GroupState) {
+  constructor(seat: Pick<NodeServices, 'prepareCut'>, state: GroupState, log: Log) {
     this.#seat = seat;
     this.#state = state;
+    this.#log = log;
   }
 
   onDurableLayout(layout: Layout): void {
@@ -46,6 +53,21 @@ export class Cuts {
   /** Undefined unless the layout has a split. */
   get layoutCounts(): Counts | undefined {
     return this.#layout?.formerCounts && countsOf(this.#layout);
+  }
+
+  /**
+   * The counts of the log's last cut, whether it is applied, decided or neither. They prove that a layout has committed
+   * that split, because no leader proposes a cut before.
+   */
+  get loggedCounts(): Counts | undefined {
+    const { compactedIndex, logLength } = this.#log;
+    const from = Math.max(compactedIndex, this.#state.applied.index);
+    let { counts } = this.#state;
+    for (const entry of from < logLength ? this.#log.entries(from, logLength) : []) {
+      const command = entry.kind === 'command' ? tryDecode(() => decodeBatch(entry.payload))?.commands[0] : undefined;
+      if (command?.type === 'cut') ({ counts } = command);
+    }
+    return counts;
   }
 
   /** Whether the layout has a split that the replica has not applied. */
@@ -87,8 +109,9 @@ export class Cuts {
   /** Rule 3. Called for the next entry to apply. */
   mayApply(batch: Batch): boolean {
     const cut = this.#state.cutIn(batch);
-    this.#isWaiting = cut !== undefined && !(this.isDue && this.#seat.prepareCut(cut.counts));
-    if (this.#isWaiting && this.isDue) mark('split-cut-reached-unready');
+    const isCommitted = cut !== undefined && continuesCounts(this.layoutCounts ?? [], cut.counts);
+    this.#isWaiting = cut !== undefined && !(isCommitted && this.#seat.prepareCut(cut.counts));
+    if (this.#isWaiting && isCommitted) mark('split-cut-reached-unready');
     return !this.#isWaiting;
   }
 }

@@ -1,44 +1,112 @@
 /** The loss of nodes during and after a split. */
-import type { GroupRequest, ReplyBody } from '@kvorum/common';
-import { encodeCommands, encodeUtf8, groupOfKey } from '@kvorum/common';
-import { splitsOf } from '@kvorum/common/internal';
-import { expect, it } from 'vitest';
-import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
-
-const KEYS = Array.from({ length: 16 }, (_, number) => encodeUtf8(`key-${number}`));
-
-function askThird(cluster: MemoryCluster, request: GroupRequest): ReplyBody | undefined {
-  return cluster.ask(3, { type: 'group', forward: true, request });
-}
-
-/** Three nodes with one partition, in which each key is its own value. */
-function filled(): MemoryCluster {
-  const cluster = MemoryCluster.form(3, { partitions: 1 });
-  const opened = askThird(cluster, { type: 'open-session', group: 1 });
-  const session = opened?.type === 'session' ? opened.session : 0;
-  const commands = encodeCommands(
-    KEYS.map((key, at) => ({ sequence: at + 1, command: { type: 'put', key, value: key } })),
-  );
-  askThird(cluster, { type: 'execute', group: 1, session, floor: 1, after: 0, commands });
-  cluster.run(500);
-  return cluster;
-}
+import { plannedCountsOf } from '@kvorum/common/internal';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import type { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { LayoutManager } from '../../../../src/core/cluster/membership/layout-manager.ts';
+import { Shadows } from '../../../../src/core/replication/split/shadows.ts';
+import { expectKeys, filled, markRestore, recoverWithout } from './split-rig.ts';
 
 function expectThirdToRecover(cluster: MemoryCluster, partitions: number): void {
-  cluster.kill(1, 2);
-  cluster.run(3000);
-  const { epoch, groups } = cluster.layout;
-  const restarts = groups.map(({ id }) => ({ group: id, members: [3] }));
-  cluster.change(3, { type: 'recover', epoch, lost: [1, 2], revision: 100, groups: restarts });
-  const { layout } = cluster;
-  expect(layout.groups).toHaveLength(1 + partitions);
-  for (const key of KEYS) {
-    const address = { group: groupOfKey(layout, key), splits: splitsOf(layout) };
-    expect(askThird(cluster, { type: 'read', ...address, query: { type: 'get', key } })).toMatchObject({
-      found: { value: key },
-    });
-  }
+  recoverWithout(cluster, [1, 2]);
+  expect(cluster.layout.groups).toHaveLength(1 + partitions);
+  expectKeys(cluster, 3);
 }
+
+/** Isolates the third node, which also misses all layouts until the returned function is called. */
+function hideFromThird(cluster: MemoryCluster): () => void {
+  const { adopt } = LayoutManager.prototype;
+  const spy = vi.spyOn(LayoutManager.prototype, 'adopt').mockImplementation(function (this: LayoutManager, layout) {
+    if (this.current !== cluster.server(3).node.layout) adopt.call(this, layout);
+  });
+  onTestFinished(() => spy.mockRestore());
+  cluster.isolate(3);
+  return () => spy.mockRestore();
+}
+
+function splitWithoutThird(cluster: MemoryCluster, count: number): void {
+  cluster.request(1, { type: 'partitions', count });
+  cluster.until(() => cluster.layout.groups.length === 1 + count && cluster.layout.goal === undefined);
+}
+
+it.each([
+  { known: undefined, counts: [4] },
+  { known: undefined, counts: [2, 6] },
+  { known: 4, counts: [3] },
+])('completes the splits into $counts from a log, if the surviving layout plans $known', ({ known, counts }) => {
+  const cluster = filled();
+  if (known !== undefined) cluster.request(3, { type: 'partitions', count: known });
+  const reveal = hideFromThird(cluster);
+  if (known !== undefined) cluster.request(1, { type: 'cancel' });
+  cluster.run(2000);
+  for (const count of counts) splitWithoutThird(cluster, count);
+  cluster.isolate(3, false);
+  const { node } = cluster.server(3);
+  cluster.until(() => node.group(1)?.cuts?.isWaiting === true);
+  cluster.kill(1, 2);
+  reveal();
+  expect([node.layout?.groups.length, node.layout?.goal?.partitions]).toEqual([2, known]);
+  expectThirdToRecover(cluster, counts.at(-1) ?? 0);
+});
+
+it('stops a lost node that returns with a split of which the survivor knew nothing', () => {
+  const cluster = filled();
+  const reveal = hideFromThird(cluster);
+  cluster.run(2000);
+  splitWithoutThird(cluster, 2);
+  cluster.kill(1, 2);
+  reveal();
+  expectThirdToRecover(cluster, 1);
+  const onRejected = vi.fn();
+  for (const port of [1, 2]) cluster.start(port, { onRejected });
+  cluster.until(() => onRejected.mock.calls.length === 2);
+  expect(onRejected).toHaveBeenCalledWith(expect.stringContaining('start the server with an empty --data-dir'));
+  expectKeys(cluster, 3);
+});
+
+it('heals the other partitions while one has no quorum for its cut', () => {
+  const cluster = filled(6, { partitions: 4 });
+  const [metadata, ...parents] = cluster.layout.groups.map(({ members }) => members);
+  const pairs = cluster.ids.flatMap((a) => cluster.ids.flatMap((b) => (a < b ? [[a, b]] : [])));
+  const lostIn = (members: readonly number[] = [], pair: number[]) => pair.filter((id) => members.includes(id)).length;
+  const lost =
+    pairs.find(
+      (pair) => lostIn(metadata, pair) < 2 && [1, 2].every((n) => parents.some((each) => lostIn(each, pair) === n)),
+    ) ?? [];
+  const holdCuts = vi.spyOn(Shadows.prototype, 'prepareCut').mockReturnValue(false);
+  onTestFinished(() => holdCuts.mockRestore());
+  cluster.request(1, { type: 'partitions', count: 8 });
+  cluster.until(() => plannedCountsOf(cluster.layout) === undefined);
+  const { groups } = cluster.layout;
+  cluster.kill(...lost);
+  holdCuts.mockRestore();
+
+  const healable = groups.filter(({ members }) => lostIn(members, lost) === 1);
+  cluster.until(() => healable.every(({ id }) => lostIn(cluster.layout.groups[id]?.members, lost) === 0));
+  expect([healable.length > 1, cluster.layout.goal?.partitions]).toEqual([true, 8]);
+  for (const port of lost) cluster.start(port);
+  cluster.settle();
+  expectKeys(cluster, cluster.ids[0] ?? 0);
+});
+
+it('cancels the preparation to heal, drops the shadows, and can split afterwards', () => {
+  const cluster = filled();
+  cluster.startSpare(4);
+  cluster.request(1, { type: 'partitions', count: 4 });
+  // The restore holds the commit back.
+  const finishRestore = markRestore(cluster);
+  const hasShadows = (port: number) => cluster.server(port).stateStorage.shadowNote(1) !== undefined;
+  cluster.until(() => [2, 3].every(hasShadows));
+  cluster.kill(1);
+  cluster.until(() => cluster.layout.failure !== undefined);
+  expect(cluster.layout.failure).toMatch(/the split was cancelled.*rebuild the replicas of n1; nothing was lost/);
+  cluster.settle();
+  cluster.until(() => ![2, 3, 4].some(hasShadows));
+  expect([cluster.ids, cluster.layout.groups.length]).toEqual([[2, 3, 4], 2]);
+  finishRestore();
+  cluster.run(500);
+  cluster.split(4);
+  expectKeys(cluster, 4);
+});
 
 it('completes a split that the lost nodes have committed unseen', () => {
   const cluster = filled();

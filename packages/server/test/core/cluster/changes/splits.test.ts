@@ -4,6 +4,7 @@ import { decodeReplies, encodeRequests } from '@kvorum/common';
 import { FakeConnection } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
+import { expectKeys, filled, markRestore } from './split-rig.ts';
 
 const KEY = Uint8Array.of(1);
 const INTO_FOUR = { type: 'partitions', count: 4 } as const;
@@ -40,6 +41,37 @@ it('cancels the split when a disk fills, and can split afterwards', () => {
   cluster.run(2000);
   cluster.split(4);
   expect(cluster.layout.groups).toHaveLength(5);
+});
+
+it('refuses a split at any member, if the disk of another has become short since the plan', () => {
+  const cluster = filled();
+  expect(cluster.request(1, INTO_FOUR, true)?.type).toBe('layout');
+  Object.assign(cluster.server(3).stateStorage, { liveBytes: 2 ** 31 });
+  Object.assign(cluster.server(3).logStorage, { space: { freeBytes: 2 ** 30, reserveBytes: 0, isLow: false } });
+  const { epoch } = cluster.layout;
+  const message = expect.stringMatching(/n3 needs 2 ?GiB and can spare .*; free some space/);
+  for (const port of [1, 3]) expect(cluster.request(port, INTO_FOUR)).toMatchObject({ code: 'bad-request', message });
+  expect(cluster.layout.epoch).toBe(epoch);
+});
+
+it('refuses a split during a restore, also at a member without the marker', () => {
+  const cluster = filled(2, { partitions: 1, replication: 1 });
+  markRestore(cluster);
+  const message = expect.stringContaining('a restore is unfinished; finish or abandon it');
+  for (const port of [1, 2]) expect(cluster.request(port, INTO_FOUR)).toMatchObject({ code: 'bad-request', message });
+  expect(cluster.layout.goal).toBeUndefined();
+});
+
+it('commits only after the end of a restore that has begun during the preparation', () => {
+  const cluster = filled();
+  cluster.request(1, INTO_FOUR);
+  const finishRestore = markRestore(cluster);
+  cluster.run(3000);
+  expect([cluster.layout.groups.length, cluster.layout.goal?.partitions]).toEqual([2, 4]);
+  finishRestore();
+  cluster.settle();
+  expect(cluster.layout.groups).toHaveLength(5);
+  expectKeys(cluster, 3);
 });
 
 it('serves a client of 0.7 until the commit, and then ends its requests and its watches', () => {
