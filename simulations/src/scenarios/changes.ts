@@ -46,11 +46,14 @@ export function drain({ roster }: Run, processes: readonly ProcessId[]): Routine
   return { type: 'drain', nodes: processes.map((process) => roster.idOf(process)) };
 }
 
-/** Requires that the cluster accepts the change. */
-export function begin(run: Run, change: ClusterChange, limitMs = ACCEPTED_MS_MAX): void {
+/** Requires that the cluster accepts the change. Returns the layout with which it has answered. */
+export function begin(run: Run, change: ClusterChange, limitMs = ACCEPTED_MS_MAX): Layout {
   const outcome = run.operator.insist(change, limitMs);
-  if (typeof outcome === 'string') run.require(false, `no progress: ${change.type} was refused: ${outcome}`);
-  else awaitLayout(run, `epoch ${outcome.epoch}`, ({ epoch }) => epoch >= outcome.epoch);
+  const refusal = typeof outcome === 'string' ? outcome : undefined;
+  run.require(refusal === undefined, `no progress: ${change.type} was refused: ${refusal}`);
+  const accepted = outcome as Layout;
+  awaitLayout(run, `epoch ${accepted.epoch}`, ({ epoch }) => epoch >= accepted.epoch);
+  return accepted;
 }
 
 export function awaitLayout(
@@ -80,10 +83,12 @@ export function awaitSettled(run: Run): void {
 }
 
 export function complete(run: Run, change: ClusterChange): void {
-  begin(run, change);
+  const accepted = begin(run, change);
   awaitSettled(run);
   const { failure } = run.roster.layout;
-  run.require(failure === undefined, `no progress: ${change.type} failed: ${failure}`);
+  // A change that has nothing to do leaves the layout alone, with the failure of an earlier change.
+  const hadNothingToDo = isSettled(accepted) && failure === accepted.failure;
+  run.require(failure === undefined || hadNothingToDo, `no progress: ${change.type} failed: ${failure}`);
 }
 
 /**
