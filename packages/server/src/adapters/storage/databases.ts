@@ -19,6 +19,7 @@ import type {
   StateSnapshot,
 } from '../../core/index.ts';
 import { compareKey, decodeLogHead, encodeLogHead, readSealed, seal, spansOf, unseal } from '../../core/index.ts';
+import { isCommonToHeirs } from '../../core/state/record-fates.ts';
 import { lookUpSealed } from '../../core/storage/look-up.ts';
 import { CommitQueue } from './commit-queue.ts';
 import type { DiskReads } from './disk-reads.ts';
@@ -26,7 +27,7 @@ import type { DiskRoom } from './disk-room.ts';
 import type { Edit } from './generation-table.ts';
 import { GenerationTable } from './generation-table.ts';
 import type { Generations } from './generations.ts';
-import { DATA, dataKey, ID, isOfFormerGeneration } from './generations.ts';
+import { DATA, dataKey, ID, isOfFormerGeneration, keyInState } from './generations.ts';
 import { LsmTree } from './lsm-tree/lsm-tree.ts';
 import type { ReclaimerHost } from './lsm-tree/reclaimer.ts';
 import { RECLAIM_INTERVAL_MS, Reclaimer } from './lsm-tree/reclaimer.ts';
@@ -169,7 +170,7 @@ function openTree(directory: string, options: DatabaseOptions, generations?: Gen
 async function openDatabase(directory: string, options: DatabaseOptions, generations?: Generations): Promise<Database> {
   const { room, onFailure, readOnly = false, host } = options;
   const tree = await openTree(directory, options, generations);
-  const reclaimer = new Reclaimer(tree, host);
+  const reclaimer = new Reclaimer(tree, host, generations && isCommonRecord);
   // The measurement precedes the end of a commit, because until then the node counts its bytes as still to be written.
   const hooks = host && { before: () => reclaimer.awaitBacklog(onFailure), after: () => host.space.measure() };
   const commits = new CommitQueue(tree, room, onFailure, hooks);
@@ -181,6 +182,11 @@ async function openDatabase(directory: string, options: DatabaseOptions, generat
     return commits.close();
   };
   return { tree, commits, reclaimer, close };
+}
+
+function isCommonRecord(record: RecordSpan): boolean {
+  const key = keyInState(record);
+  return key !== undefined && isCommonToHeirs(key);
 }
 
 // ---- node records and registers ----
@@ -310,6 +316,10 @@ class TreeStateStorage implements OwnState, StateUpkeep, SalvageableState {
 
   get liveBytes(): number {
     return this.#database.reclaimer.liveBytes;
+  }
+
+  get commonShare(): number {
+    return this.#database.reclaimer.markedShare;
   }
 
   get isSlow(): boolean {

@@ -27,6 +27,15 @@ export function dataKey(group: GroupId, generation: number, key: Uint8Array): Ui
   return new Writer().u8(DATA).uint(group).uint(generation).raw(key).finish();
 }
 
+/** The key that `dataKey` was given; undefined if the record belongs to no group's state. */
+export function keyInState({ bytes, start, valueStart }: RecordSpan): Uint8Array | undefined {
+  if (bytes[start] !== DATA) return undefined;
+  const reader = new Reader(bytes.subarray(start + 1, valueStart));
+  reader.uint();
+  reader.uint();
+  return reader.raw(reader.remaining);
+}
+
 export function isOfFormerGeneration({ bytes, start }: RecordSpan, generations: Generations): boolean {
   if (bytes[start] !== DATA) return false;
   const reader = new Reader(bytes, start + 1);

@@ -71,6 +71,11 @@ export function fateOf(record: RecordSpan, division: Division): Fate {
   return rule === 'kept' ? division.parent : rule;
 }
 
+/** Whether every heir gets the record with this key. */
+export function isCommonToHeirs(key: Uint8Array): boolean {
+  return ruleOf(key) === 'copied';
+}
+
 function ruleOf(key: Uint8Array): Rule | undefined {
   if (key[0] !== SIDE_RECORD) return rulesByFirstByte.get(key[0]);
   // The restore marker is the only side record without a kind.

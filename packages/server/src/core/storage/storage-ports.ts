@@ -154,6 +154,10 @@ export interface AppliedStateStorage {
   shadowNote?(group: GroupId): Uint8Array | undefined;
   /** The estimated size on disk of all states and shadows. @internal */
   readonly liveBytes?: number;
+  /** The estimated share of `liveBytes` in records that a split gives to every heir. @internal */
+  readonly commonShare?: number;
+  /** Whether work is running that frees disk space when it ends. @internal */
+  readonly isCompacting?: boolean;
   install(group: GroupId): StateInstall;
   /** `done` is called once everything is on disk. Reads see the batch then, not before. */
   commit(mutations: readonly StateMutation[], done: () => void): void;

@@ -5,6 +5,7 @@
  * the reserve.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import type { RecordSpan } from '../../../core/index.ts';
 import { CorruptRecord } from '../../../core/index.ts';
 import { NoRoom } from '../disk-room.ts';
 import type { TreeSpace } from '../volume.ts';
@@ -72,8 +73,11 @@ export interface ReclaimerHost {
 }
 
 export class Reclaimer {
+  /** The share of the live data for which `isMarked` held in the last check. */
+  markedShare = 0;
   readonly #tree: Tree;
   readonly #host: ReclaimerHost | undefined;
+  readonly #isMarked: (record: RecordSpan) => boolean;
   /** The tree's committed bytes when `relieve` last looked at it. */
   #relievedAt = -Infinity;
   /** The tree's committed bytes at the last tick. */
@@ -94,7 +98,8 @@ export class Reclaimer {
   /** The live data that the last check found, and the tree's committed bytes at its start. */
   #estimate: { readonly liveBytes: number; readonly committedBytes: number } | undefined;
 
-  constructor(tree: Tree, host?: ReclaimerHost) {
+  constructor(tree: Tree, host?: ReclaimerHost, isMarked: (record: RecordSpan) => boolean = () => false) {
+    this.#isMarked = isMarked;
     this.#host = host;
     this.#tree = tree;
     this.#committedBytes = tree.committedBytes;
@@ -183,7 +188,7 @@ export class Reclaimer {
     const tombstoneBytes = this.#tombstoneBytes;
     try {
       const { bytes, committedBytes } = this.#tree;
-      const garbage = await this.#tree.estimateGarbage();
+      const garbage = await this.#sample();
       this.#estimate = { liveBytes: Math.max(0, Math.ceil(bytes - garbage.bytes)), committedBytes };
       if (garbage.bytes >= this.#scarceBytes(isIdle)) await this.#compact(garbage.bytes, GARBAGE_SHARE_MIN);
       else if (this.#isWorthCompacting(garbage, isIdle))
@@ -198,6 +203,17 @@ export class Reclaimer {
     this.#tombstoneBytes -= tombstoneBytes;
     this.#mayHaveOldBacklog = false;
     this.#isWorking = false;
+  }
+
+  async #sample(): Promise<Garbage> {
+    let liveBytes = 0;
+    let markedBytes = 0;
+    const garbage = await this.#tree.estimateGarbage((record, bytes) => {
+      liveBytes += bytes;
+      if (this.#isMarked(record)) markedBytes += bytes;
+    });
+    this.markedShare = markedBytes / Math.max(1, liveBytes);
+    return garbage;
   }
 
   async #compact(garbageBytes: number, toleratedShare: number): Promise<void> {

@@ -28,8 +28,8 @@ export interface FlusherHost {
   retainFrom(group: GroupId): number;
   /** The group's records are on disk. Its replica is told afterwards, and may then reuse their memory. */
   onWritten(mutation: StateMutation): void;
-  /** Extends a flush that has just started to the group's shadows, if it has any. */
-  mirror?(replica: GroupReplica, flush: Flush): MirroredFlush;
+  /** Extends a flush that has just started to the group's shadows, if it has any. `bytes` is about its size. */
+  mirror?(replica: GroupReplica, flush: Flush, bytes: number): MirroredFlush;
 }
 
 export interface MirroredFlush extends Flush {
@@ -292,12 +292,13 @@ export class Flusher {
       const replica = this.#host.replicas.get(group);
       // Shadows get a copy of the flush, in memory and on disk.
       const copies = this.#storage.shadowNote?.(group) === undefined ? 1 : 2;
-      this.#writingBytes += copies * (replica?.applied?.unflushedBytes ?? 0);
+      const unflushedBytes = replica?.applied?.unflushedBytes ?? 0;
+      this.#writingBytes += copies * unflushedBytes;
       this.#flushedRevisions[group] = replica?.applied?.revision;
       const flush = replica?.applied?.startFlush();
       this.#count(group);
       if (replica !== undefined && flush !== undefined)
-        started.push({ replica, flush: this.#host.mirror?.(replica, flush) ?? flush });
+        started.push({ replica, flush: this.#host.mirror?.(replica, flush, unflushedBytes) ?? flush });
       for (const { groups } of this.#waiting) if (groups.has(group)) served.push(() => groups.delete(group));
     }
     const startedMs = this.#clock.monotonicMs();

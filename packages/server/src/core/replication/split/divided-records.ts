@@ -11,6 +11,9 @@ interface Share {
   readonly offsets: number[];
 }
 
+/** About the most that one turn of the event loop divides. */
+export const TURN = { records: 2048, bytes: 1024 * 1024 };
+
 const REMOVED = -1;
 /** One growing buffer would need up to three times the size of a flush. */
 const BUFFER_BYTES = 64 * 1024;

@@ -13,7 +13,7 @@ import type { Flush, FlushStep, FlushSteps, RecordSpan, ShadowChange, StateRecor
 import { interleaved, spansOf } from '../../storage/record-span.ts';
 import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
 import type { MirroredFlush } from '../flush/flusher.ts';
-import { DividedRecords } from './divided-records.ts';
+import { DividedRecords, TURN } from './divided-records.ts';
 import type { Progress } from './progress.ts';
 import { addToTally, encodeProgress, storedProgress } from './progress.ts';
 
@@ -38,8 +38,6 @@ interface Tallied {
   readonly isRemoved: boolean;
 }
 
-/** The most records, and about the most bytes, that one turn of the event loop divides. */
-const TURN = { records: 2048, bytes: 1024 * 1024 };
 const nextTurn: FlushStep = { type: 'read', read: () => undefined };
 
 /** The parent must have shadows, which must be complete for a cut. */

@@ -3,8 +3,9 @@
  * docs/internals/splits.md. A replica needs shadows while the layout prepares a split, or has committed one that the
  * replica has not passed, and while it stands at a cut. Other shadows are dropped.
  *
- * The copy (copy.ts) runs between flushes, one paced commit at a time, and each flush is mirrored (mirror.ts). A short
- * disk drops the shadows of a split in preparation. After the split's commit it only pauses the copy.
+ * The copy (copy.ts) runs between flushes at its pace (copy-pace.ts), and each flush is mirrored (mirror.ts). A short
+ * disk drops the shadows of a split in preparation. After the split's commit, or while a compaction may free space, it
+ * only pauses the copy.
  *
  * State: the cuts that replicas have reached, and the turn in progress. The progress is in the storage alone.
  * Invariant: after every commit, a group's shadows are the division of its stored records below the cursor.
@@ -20,12 +21,14 @@ import type { AppliedStateStorage, ReplicatedLogStorage } from '../../storage/st
 import type { Flusher, MirroredFlush } from '../flush/flusher.ts';
 import type { GroupReplica } from '../group-replica.ts';
 import { writeBytesWithin } from '../transfer/part-sizer.ts';
-import { TransferPace } from '../transfer/transfer-pace.ts';
 import type { CopySizes } from './copy.ts';
 import { copySteps } from './copy.ts';
+import { CopyPace } from './copy-pace.ts';
 import { mirrored } from './mirror.ts';
 import type { Progress } from './progress.ts';
 import { storedProgress } from './progress.ts';
+import type { SplitNeeds } from './split-needs.ts';
+import { bytesBeyond, RESERVES_KEPT, splitNeedsOf } from './split-needs.ts';
 
 interface ShadowPorts {
   readonly clock: Clock;
@@ -56,18 +59,7 @@ export interface ShadowReport {
   readonly totalBytes: number;
 }
 
-/** What a split would take on this node. */
-export interface SplitNeeds {
-  /** Whether the storage has shadows, and all data replicas have a log and the built-in state machine. */
-  readonly isSupported: boolean;
-  readonly bytes: number;
-  /** The disk space that shadows may take; Infinity without a limit. */
-  readonly spareBytes: number;
-  /** A rough estimate of the copy's duration. */
-  readonly durationMs: number;
-}
-
-/** The steps of one commit that drops a replica's shadows or copies into them. */
+/** The steps between two flushes that drop a replica's shadows or copy into them. */
 interface Turn {
   readonly replica: GroupReplica;
   /** Whether a replica snapshot has replaced the state that the steps were reading. */
@@ -75,16 +67,11 @@ interface Turn {
   pauseMs: number;
 }
 
-/** Shadows leave this multiple of the disk's reserve free, so that the copy stops before writes are refused. */
-const RESERVES_KEPT = 1.25;
-/** A typical rate of the copy on a node that serves. */
-const COPIED_BYTES_PER_SECOND = 16 * 1024 * 1024;
-
 export class Shadows {
   readonly #ports: ShadowPorts;
   readonly #host: ShadowHost;
   readonly #sizes: CopySizes;
-  readonly #pace: TransferPace;
+  readonly #pace: CopyPace;
   /** The counts of the cut that each replica has reached, until its commit. */
   readonly #cuts = new Map<GroupReplica, Counts>();
   /** The groups whose shadows a commit in flight may drop. */
@@ -106,18 +93,14 @@ export class Shadows {
       chunkBytes: 2 * limits.snapshotChunkBytes,
       commitBytes: Math.min(limits.flushBytes, writeBytesWithin(limits)),
     };
-    this.#pace = new TransferPace(limits);
+    this.#pace = new CopyPace(limits, this.#sizes.commitBytes);
   }
 
-  get needs(): SplitNeeds {
-    const bytes = this.#ports.stateStorage.liveBytes ?? 0;
-    const rate = Math.min(COPIED_BYTES_PER_SECOND, this.#host.settings.limits.snapshotBytesPerSecond);
-    return {
-      isSupported: this.#dataReplicas().every((replica) => this.#canSplit(replica)),
-      bytes,
-      spareBytes: Math.max(0, this.#spareBytes()),
-      durationMs: Math.ceil((1000 * bytes) / rate),
-    };
+  /** `isSupported` says whether the storage has shadows, and all data replicas have a log and the built-in machine. */
+  get needs(): SplitNeeds & { readonly isSupported: boolean } {
+    const { stateStorage, logStorage } = this.#ports;
+    const isSupported = this.#dataReplicas().every((replica) => this.#canSplit(replica));
+    return { isSupported, ...splitNeedsOf(stateStorage, logStorage.space, this.#host.settings.limits) };
   }
 
   /** Undefined unless the layout prepares a split, or a replica has not passed the layout's last one. */
@@ -162,7 +145,8 @@ export class Shadows {
   }
 
   /** See `FlusherHost`. A flush that is not mirrored drops the shadows. */
-  mirror(replica: GroupReplica, flush: Flush): MirroredFlush {
+  mirror(replica: GroupReplica, flush: Flush, bytes: number): MirroredFlush {
+    if (this.#isWorking()) this.#keepAheadOf(bytes);
     const { group } = replica;
     const storage = this.#ports.stateStorage;
     if (storage.shadowNote?.(group) === undefined && !isCutFlush(flush)) return flush;
@@ -181,13 +165,25 @@ export class Shadows {
   }
 
   onHeartbeatRound(): void {
-    const isWorking = this.#turn !== undefined || this.#cancelPause !== undefined;
-    if (!isWorking && (this.#cuts.size > 0 || this.#host.layout() !== this.#idleUnder)) this.#work();
+    if (!this.#isWorking() && (this.#cuts.size > 0 || this.#host.layout() !== this.#idleUnder)) this.#work();
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#cancelPause?.();
+  }
+
+  #isWorking(): boolean {
+    return this.#turn !== undefined || this.#cancelPause !== undefined;
+  }
+
+  /** Ends the pause if the copy falls behind a flush of this size. */
+  #keepAheadOf(flushedBytes: number): void {
+    this.#pace.onFlush(flushedBytes);
+    if (!this.#pace.isBehind) return;
+    this.#cancelPause?.();
+    this.#cancelPause = undefined;
+    this.#workAfter(0);
   }
 
   #workAfter(pauseMs: number): void {
@@ -206,13 +202,13 @@ export class Shadows {
     );
     this.#idleUnder = concerned.length === 0 && plannedCountsOf(layout) === undefined ? layout : undefined;
     const replica = concerned.find((each) => !isBeingReplaced(each) && this.#hasWork(each));
-    if (replica === undefined) return;
+    if (replica === undefined) return this.#pace.onIdle();
     const turn: Turn = { replica, isVoid: false, pauseMs: 0 };
     this.#turn = turn;
     const end = (): void => {
       this.#turn = undefined;
       if (this.#cuts.has(replica)) this.#host.wake(replica.group);
-      this.#workAfter(this.#cuts.size > 0 ? 0 : turn.pauseMs);
+      this.#workAfter(this.#cuts.size > 0 || this.#pace.isBehind ? 0 : turn.pauseMs);
     };
     flusher.runBetweenFlushes(replica, this.#steps(turn), () => turn.isVoid, end);
   }
@@ -221,7 +217,12 @@ export class Shadows {
     const counts = this.#neededCountsOf(replica);
     const progress = storedProgress(this.#ports.stateStorage, replica.group);
     if (progress !== undefined && !areEqual(progress.counts, counts)) return true;
-    return counts !== undefined && !this.isReady(replica.group, counts) && !this.#isShortOfDisk();
+    return counts !== undefined && this.#mayCopy(replica, counts);
+  }
+
+  #mayCopy(replica: GroupReplica, counts: Counts): boolean {
+    const isWanted = areEqual(counts, this.#neededCountsOf(replica)) && !this.isReady(replica.group, counts);
+    return isWanted && !this.#isShortOfDisk() && this.#hasRoom();
   }
 
   *#steps(turn: Turn): FlushSteps {
@@ -234,9 +235,12 @@ export class Shadows {
     }
     const counts = this.#neededCountsOf(replica);
     if (counts === undefined || this.isReady(group, counts)) return;
-    const startMs = clock.monotonicMs();
-    const bytes = yield* copySteps(stateStorage, this.#divisionOf(group, counts), this.#sizes);
-    turn.pauseMs = this.#pace.pauseAfter(bytes, startMs, clock.monotonicMs());
+    const division = this.#divisionOf(group, counts);
+    do {
+      const startMs = clock.monotonicMs();
+      const copied = yield* copySteps(stateStorage, division, this.#sizes);
+      turn.pauseMs = this.#pace.pauseAfter(copied, startMs, clock.monotonicMs());
+    } while (this.#pace.isBehind && this.#mayCopy(replica, counts));
   }
 
   /**
@@ -268,21 +272,21 @@ export class Shadows {
 
   /** A shortage lasts for the whole preparation, because dropping the shadows frees the space again. */
   #isShortOfDisk(): boolean {
-    const { logStorage, logger } = this.#ports;
+    const { logStorage, stateStorage, logger } = this.#ports;
     const layout = this.#host.layout();
     const wasShort = this.#shortUnder === layout;
     if (wasShort && plannedCountsOf(layout) !== undefined) return true;
-    const isShort = logStorage.isFull || this.#spareBytes() < 0;
+    // A compaction holds space until it ends, and then frees its garbage too.
+    const mayRecover = stateStorage.isCompacting === true && logStorage.space?.isLow !== true;
+    const isShort = logStorage.isFull || !(this.#hasRoom() || mayRecover);
     this.#shortUnder = isShort ? layout : undefined;
     if (isShort && !wasShort)
       logger.warn('too little disk space to split the partitions; free some disk space', { event: 'split.no-space' });
     return isShort;
   }
 
-  #spareBytes(): number {
-    const { space } = this.#ports.logStorage;
-    if (space === undefined) return Infinity;
-    return space.freeBytes - RESERVES_KEPT * space.reserveBytes - this.#sizes.commitBytes;
+  #hasRoom(): boolean {
+    return bytesBeyond(RESERVES_KEPT, this.#ports.logStorage.space) >= this.#sizes.commitBytes;
   }
 
   #progressOf(group: GroupId): Progress | undefined {

@@ -137,7 +137,7 @@ export class ShadowRig {
       replicas,
       retainFrom: () => Infinity,
       onWritten: (mutation) => this.followed.push(mutation),
-      mirror: (replica, flush) => this.shadows.mirror(replica, flush),
+      mirror: (replica, flush, bytes) => this.shadows.mirror(replica, flush, bytes),
     };
     const duration = new MetricsRegistry().histogram('checkpoint_duration_seconds');
     this.flusher = new Flusher(clock, storage, flusherHost, settings, duration);

@@ -1,10 +1,11 @@
 import { bytesToMapKey, groupOfKey, mapKeyToBytes } from '@kvorum/common';
 import { Noise } from '@kvorum/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { layoutOf } from '@kvorum/test-support/core/values';
 import { runsOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { storedProgress } from '../../../../src/core/replication/split/progress.ts';
 import { TIMERS_TALLY } from '../../../../src/core/state/expiry/timer-records.ts';
+import { numberToName } from '../../../../src/core/state/side-records.ts';
 import { asMap, committed, keyOf, PARENT, preparing, ShadowRig, valueOf } from './shadow-rig.ts';
 
 const NAMES = Array.from({ length: 40 }, (_, at) => `n${at}`);
@@ -50,6 +51,7 @@ function randomChanges(noise: Noise, count: number, kinds = KINDS) {
 
 function write(rig: ShadowRig, noise: Noise): void {
   for (const [key, value] of randomChanges(noise, 1 + noise.below(20))) rig.state.changes.set(key, value);
+  rig.state.unflushedBytes += noise.below(100);
   for (const [key, value] of randomChanges(noise, noise.below(2), ['segment', 'timer']))
     rig.state.ahead.set(key, value);
 }
@@ -135,6 +137,58 @@ describe('the preparation', () => {
     rig.runUntil(() => rig.shadows.prepareCut(PARENT, [1, 2]));
     expect(rig.clock.monotonicMs()).toBeLessThan(4000);
     expect(rig.woken).toContain(PARENT);
+  });
+
+  it.each([Infinity, 100])('overtakes writes ahead of its cursor, at a rate limit of %d', (snapshotBytesPerSecond) => {
+    const rig = new ShadowRig({ snapshotBytesPerSecond }).fill(200);
+    rig.layout = preparing(2);
+    let segments = 0;
+    rig.runUntil(() => {
+      if (!rig.state.hasUnflushed) {
+        for (let count = 0; count < 10; count += 1)
+          rig.state.changes.set(keyOf.segment(numberToName(segments++)), new Uint8Array(91));
+        rig.state.unflushedBytes = 1000;
+        rig.flush();
+      }
+      return rig.shadows.report.isReady;
+    });
+    // The copy takes turns with the flushes, and gains 1,000 bytes on each.
+    expect(segments / 10).toBeGreaterThan(2);
+    expect(segments / 10).toBeLessThan(10);
+  });
+
+  it('reads many chunks in one turn of the event loop', () => {
+    const rig = new ShadowRig({ flushBytes: 4096, snapshotBytesPerSecond: Infinity }).fill(50);
+    const snapshot = vi.spyOn(rig.storage, 'snapshot');
+    rig.logStorage.space = undefined;
+    rig.layout = preparing(2);
+    rig.runUntil(() => rig.shadows.report.isReady);
+    expect(snapshot).toHaveBeenCalledOnce();
+  });
+
+  it('plans for margins, and for the records that every heir gets', () => {
+    const rig = new ShadowRig({ snapshotBytesPerSecond: 100 });
+    Object.assign(rig.storage, { liveBytes: 400, commonShare: 0.1 });
+    const needs = { isSupported: true, bytes: 500, commonBytes: 50, spareBytes: 1000 - 150 - 128, durationMs: 4000 };
+    expect(rig.shadows.needs).toEqual(needs);
+  });
+
+  it.each([
+    ['goes on if it frees space', { freeBytes: 1000 }, false, true],
+    ['ends if it frees none', {}, false, false],
+    ['ends if it reaches the reserve', { isLow: true }, true, false],
+  ])('waits for a compaction on a short disk, and %s', (_, space, isCompacting, isReady) => {
+    const rig = new ShadowRig().fill(50);
+    rig.layout = preparing(2);
+    rig.runUntil(() => rig.hasShadows);
+    rig.logStorage.space.freeBytes = 110;
+    rig.storage.isCompacting = true;
+    run(rig);
+    expect([rig.hasShadows, rig.shadows.report]).toMatchObject([true, { isReady: false, isShortOfDisk: false }]);
+    Object.assign(rig.logStorage.space, space);
+    rig.storage.isCompacting = isCompacting;
+    run(rig);
+    expect([rig.hasShadows, rig.shadows.report]).toMatchObject([isReady, { isReady, isShortOfDisk: !isReady }]);
   });
 
   it('counts a mirrored flush twice, and mirrors records of any size', () => {

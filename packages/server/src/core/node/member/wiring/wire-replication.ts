@@ -45,7 +45,7 @@ export function wireReplication({ ports, options, loop }: Wiring, shared: Shared
     replicas,
     retainFrom: (group) => sender.retainFrom(group),
     onWritten: (mutation) => sender.onFlushed(mutation),
-    mirror: (replica, flush) => shadows.mirror(replica, flush),
+    mirror: (replica, flush, bytes) => shadows.mirror(replica, flush, bytes),
   };
   const flusher = new Flusher(clock, ports.stateStorage, flusherHost, settings, checkpointDuration);
   const shadows: Shadows = new Shadows(ports, {
