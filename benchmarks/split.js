@@ -11,10 +11,15 @@ import { groupOfHash, keyHash } from '@kvorum/common';
 import { Cluster, ELECTIONS } from './lib/cluster.js';
 import { benchmark, numbers, positiveInteger } from './lib/flags.js';
 import { closedLoop, fill, Pauses, randomKey } from './lib/load.js';
-import { usageOf } from './lib/processes.js';
-import { showFailures, table } from './lib/table.js';
+import { bytesIn, usageOf } from './lib/processes.js';
+import { sum } from './lib/statistics.js';
+import { show, showFailures, table } from './lib/table.js';
 
 const SAMPLE_MS = 50;
+const DISK_SAMPLE_MS = 500;
+const PROGRESS_MS = 5000;
+/** An idle node checks for garbage within two intervals of 5 s. */
+const SETTLE_MS = 12_000;
 
 const flags = benchmark('split', 'Splits the partitions of a loaded cluster of three, and measures the cost.')
   .option('--megabytes <list>', 'size of all values; one run for each', numbers(1, 100_000), [100, 1000])
@@ -35,6 +40,7 @@ printTable(runs);
 async function measure(keys) {
   const cluster = await Cluster.start({ partitions: flags.partitions });
   const client = await cluster.connect({ timeoutMs: 30_000 });
+  report(`writing ${show(keys)} keys`);
   await fill(client, { keys, value });
 
   const pauses = new Pauses();
@@ -46,34 +52,84 @@ async function measure(keys) {
     // A child has no earlier write to pause after, so the pauses are those of the final ranges of hashes.
     pauses.acknowledged({ served: { group: groupOfHash(keyHash(client.layout, key), count) } });
   };
-  const sample = () => ({
-    atMs: performance.now(),
-    puts,
-    isCommitted: client.layout.groups.length > count,
-    rssBytes: Math.max(...cluster.pids.map((pid) => usageOf(pid).memoryBytes)),
-  });
+  let diskBytes = diskBytesOf(cluster);
+  const diskSampler = setInterval(() => (diskBytes = diskBytesOf(cluster)), DISK_SAMPLE_MS);
+  const sample = () => {
+    const usages = cluster.pids.map(usageOf);
+    return {
+      atMs: performance.now(),
+      puts,
+      isCommitted: client.layout.groups.length > count,
+      rssBytes: Math.max(...usages.map(({ memoryBytes }) => memoryBytes)),
+      cpuUs: sum(usages.map(({ cpuUs }) => cpuUs)),
+      diskBytes,
+    };
+  };
   const samples = [sample()];
   const sampler = setInterval(() => samples.push(sample()), SAMPLE_MS);
   const electionsBefore = (await cluster.metrics())(ELECTIONS);
   let isRunning = true;
   const [interval, { failures }] = await Promise.all([
-    splitAmidLoad(client).finally(() => (isRunning = false)),
+    splitAmidLoad(client, samples).finally(() => (isRunning = false)),
     closedLoop(flags.outstanding, () => isRunning, put),
   ]);
   clearInterval(sampler);
+  clearInterval(diskSampler);
   const elections = (await cluster.metrics())(ELECTIONS) - electionsBefore;
+  report('waiting for the garbage to be reclaimed');
+  const finalBytes = await settledBytesOf(cluster);
   await cluster.stop();
-  return { ...interval, ...phasesOf(samples, interval), pauses, failures, elections };
+  return { ...interval, ...phasesOf(samples, interval), pauses, failures, elections, finalBytes };
 }
 
-/** Returns when the split started and ended. The load runs for `--seconds` on either side. */
-async function splitAmidLoad(client) {
+/** Returns the plan, and when the split started and ended. The load runs for `--seconds` on either side. */
+async function splitAmidLoad(client, samples) {
   await delay(flags.seconds * 1000);
   const fromMs = performance.now();
-  await client.cluster.change({ type: 'partitions', count });
+  let reported = samples.at(-1);
+  let copiedBytes = 0;
+  const onProgress = ({ split }) => {
+    const now = samples.at(-1);
+    if (split?.stage !== 'preparing') return;
+    copiedBytes = split.copiedBytes;
+    if (now.atMs - reported.atMs < PROGRESS_MS) return;
+    const [copied, total, disk] = [copiedBytes, split.totalBytes, now.diskBytes].map((bytes) => show(bytes / 1e6));
+    report(`all nodes: ${copied} of ${total} MB copied; ${show(rateOf([reported, now]))} puts/s; disk: ${disk} MB`);
+    reported = now;
+  };
+  report(`splitting into ${count} partitions`);
+  const { split: plan } = await client.cluster.change({ type: 'partitions', count }, { onProgress });
   const toMs = performance.now();
+  report('the split has ended');
   await delay(flags.seconds * 1000);
-  return { fromMs, toMs };
+  return { plan, copiedBytes, fromMs, toMs };
+}
+
+/** The size of the largest data directory. */
+function diskBytesOf(cluster) {
+  return Math.max(...cluster.founders.map((index) => bytesIn(cluster.directoryOf(index))));
+}
+
+/** The size of the largest data directory once it has stopped changing. */
+async function settledBytesOf(cluster) {
+  for (;;) {
+    const before = diskBytesOf(cluster);
+    await delay(SETTLE_MS);
+    const after = diskBytesOf(cluster);
+    if (Math.abs(after - before) < before / 100) return after;
+  }
+}
+
+function report(line) {
+  process.stderr.write(`${Math.round(performance.now() / 1000)} s: ${line}\n`);
+}
+
+function secondsOf(phase) {
+  return (phase.at(-1).atMs - phase[0].atMs) / 1000;
+}
+
+function rateOf(phase) {
+  return (phase.at(-1).puts - phase[0].puts) / secondsOf(phase);
 }
 
 /** The preparation ends when the client learns of the commit. */
@@ -90,17 +146,25 @@ function phasesOf(samples, { fromMs, toMs }) {
 }
 
 function printTable(results) {
-  const secondsOf = (phase) => (phase.at(-1).atMs - phase[0].atMs) / 1000;
-  const rateOf = (phase) => (phase.at(-1).puts - phase[0].puts) / secondsOf(phase);
-  const peakMbOf = (phase) => Math.max(...phase.map(({ rssBytes }) => rssBytes)) / 1e6;
+  const peakMbOf = (figure) => (phase) => Math.max(...phase.map((sample) => sample[figure])) / 1e6;
+  const cpuOf = (phase) => (phase.at(-1).cpuUs - phase[0].cpuUs) / (phase.at(-1).puts - phase[0].puts);
   const row = table(['Measure', ...flags.megabytes.map((megabytes) => `${megabytes} MB`)]);
   const print = (name, measureOf) => row(name, ...results.map(measureOf));
   print('Duration of the preparation, of the split (s)', (run) => [run.preparation, run.during].map(secondsOf));
+  print('Duration in the plan (s)', ({ plan }) => plan.durationMs / 1000);
   print('Longest pause of writes before the split (ms)', ({ pauses, fromMs }) => pauses.longest(0, fromMs));
   print('Longest pause of writes during the split (ms)', ({ pauses, fromMs, toMs }) => pauses.longest(fromMs, toMs));
   print('Puts/s before, in the preparation, after', (run) => [run.before, run.preparation, run.after].map(rateOf));
   print('Share of the rate in the preparation', (run) => rateOf(run.preparation) / rateOf(run.before));
-  print('Peak RSS before, during, after (MB)', (run) => [run.before, run.during, run.after].map(peakMbOf));
+  print('Server CPU per put before, in the preparation (µs)', (run) => [run.before, run.preparation].map(cpuOf));
+  print('Peak RSS before, during, after (MB)', (run) => [run.before, run.during, run.after].map(peakMbOf('rssBytes')));
+  print('Disk space of a node in the plan (MB)', ({ plan }) => plan.disks[0].neededBytes / 1e6);
+  print('Copied by a node (MB)', ({ plan, copiedBytes }) => copiedBytes / plan.disks.length / 1e6);
+  print('Data directory before, at its peak, once idle (MB)', (run) => [
+    run.during[0].diskBytes / 1e6,
+    peakMbOf('diskBytes')([...run.during, ...run.after]),
+    run.finalBytes / 1e6,
+  ]);
   print('Elections, with the first of each child', ({ elections }) => elections);
   print('Failed puts', ({ failures }) => showFailures(failures));
 }

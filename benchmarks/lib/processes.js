@@ -20,7 +20,7 @@ const MEMORY_POLL_MS = 250;
 
 const running = new Set();
 const directories = [];
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
 process.once('exit', () => {
   for (const child of running) child.kill('SIGKILL');
   directories.forEach(removeDirectory);
