@@ -70,6 +70,23 @@ it('gives an entry the TTL that its record got after a split, while a write was 
   expect([persisted !== undefined, await Promise.all(ttls)]).toEqual([true, [undefined]]);
 });
 
+it.each(['touch', 'persist'] as const)('does not repeat an idempotent %s that a split has rerouted', async (method) => {
+  const { operator, client, users, plain } = await setUp();
+  const keys = KEYS.slice(0, 8);
+  const change = (key: string) =>
+    method === 'touch'
+      ? users.touch(key, 60_000, { idempotencyKey: key })
+      : users.persist(key, { idempotencyKey: key });
+  for (const key of keys) await users.put(key, userOf(key), { ttlMs: 60_000 });
+  let splitting: Promise<void> | undefined;
+  const call = client.context().call.bind(client.context());
+  client.context().call = (...rest) => (splitting ??= split(operator, 4)).then(() => call(...rest));
+  await Promise.all(keys.map(change));
+  await Promise.all(keys.map((key) => plain.touch(key, 600_000)));
+  await Promise.all(keys.map(change));
+  for (const key of keys) expect((await plain.ttl(key))?.expiresInMs).toBeGreaterThan(60_000);
+});
+
 it('finishes a reindex that spans a split', async () => {
   const { operator, client, plain } = await setUp();
   await Promise.all(KEYS.map((key) => plain.put(key, userOf(key))));

@@ -35,11 +35,17 @@ export function routed(operation: Operation, layout: Layout): Operation {
   return operation.type === 'idempotent' ? { ...operation, key: distributed.key, command: distributed } : distributed;
 }
 
+export interface ExtendedSteps extends Steps {
+  /** The home key of the caller's own steps, if the library has added others. It is not encoded. */
+  readonly ownHomeKey?: Uint8Array;
+}
+
 /**
  * The key whose group decides the transaction. The version of the commit is then that of the first key that gets a
- * value.
+ * value. That group also stores the result for an idempotency key, so only the caller's own steps may choose it.
  */
-export function homeKey({ key, operations }: Steps): Uint8Array {
+export function homeKey({ key, operations, ownHomeKey }: ExtendedSteps): Uint8Array {
+  if (ownHomeKey !== undefined) return ownHomeKey;
   const written =
     operations.find(({ type }) => type === 'put' || type === 'add') ?? operations.find(({ type }) => type !== 'get');
   return written?.key ?? key;

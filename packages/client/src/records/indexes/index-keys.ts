@@ -66,13 +66,8 @@ export class IndexKeys {
    * it, so a commit that was planned before one still conflicts with them.
    */
   stamp(layout: Layout, recordKey: string): string {
-    return this.stampBeside(layoutAfter(layout, 0), recordKey);
-  }
-
-  /** A stamp in the record's group. Until the first split, it is `stamp`. */
-  stampBeside(layout: Layout, recordKey: string): string {
     const digest = createHash('sha256').update(recordKey).digest('hex');
-    return keyBeside(layout, encodeUtf8(recordKey), `${this.#root}${STAMP}${digest}.`);
+    return keyBeside(layoutAfter(layout, 0), encodeUtf8(recordKey), `${this.#root}${STAMP}${digest}.`);
   }
 
   /** A key in the group of `neighbour` that is always absent. */

@@ -105,7 +105,8 @@ class IndexedCommit {
     const checks = [...this.#command.checks, ...gates, ...attempt.checks];
     // The cluster refuses a command that both yields to reservations and has an idempotency key.
     const yielding = idempotency && { yields: undefined };
-    const command = { ...attempt, ...yielding, key: checks[0]?.key ?? attempt.key, checks };
+    const ownHomeKey = homeKey(this.#command);
+    const command = { ...attempt, ...yielding, key: checks[0]?.key ?? attempt.key, checks, ownHomeKey };
     const answer = (verdict: Verdict, served: ServedBy) => this.#outcomeOf(verdict, served, gates.length > 0);
     this.#outcome = await commitWithEntries(context, command, { ...options, idempotency }, answer);
     this.#idempotency = idempotency && { ...idempotency, key: digestOf([idempotency.key]) };

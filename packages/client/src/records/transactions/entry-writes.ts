@@ -8,7 +8,6 @@
 import type { Expiry, TransactionOperation } from '@kvorum/common';
 import { KEEP_EXPIRY } from '@kvorum/common';
 import type { Coverage } from '@kvorum/common/internal';
-import { splitsOf } from '@kvorum/common/internal';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import { putStep } from './steps.ts';
 import type { Assignment, RecordMove } from './entry-claims.ts';
@@ -36,7 +35,6 @@ export async function withEntries(
   const covering = assignments.filter(({ change }) => canCover(source.layout, change.key));
   return [
     ...withCovers(operations, covering),
-    // The first put decides a transaction's home. A stamp comes first, so that the home is the record's group.
     ...changes.flatMap((change) => stampWritesOf(source, change)),
     ...entryWrites.flat(),
     ...covering.flatMap(coverOfTouch),
@@ -85,12 +83,8 @@ function listOf({ index, held, to }: Assignment): Coverage {
 function stampWritesOf({ layout }: KeySource, change: RecordChange): TransactionOperation[] {
   const { indexes, key, existed, exists, isTouch } = change;
   if (!existed || (exists && !isTouch)) return [];
-  const fullKey = indexes.format.fullKey(key);
-  const stamps = new Set([indexes.keys.stampBeside(layout, fullKey)]);
-  if (splitsOf(layout) > 0) stamps.add(indexes.keys.stamp(layout, fullKey));
-  return Array.from(stamps, (stamp) =>
-    exists ? putStep(stamp, '', { ttlMs: STAMP_TTL_MS }) : { type: 'delete', key: keyBytes(stamp) },
-  );
+  const stamp = indexes.keys.stamp(layout, indexes.format.fullKey(key));
+  return [exists ? putStep(stamp, '', { ttlMs: STAMP_TTL_MS }) : { type: 'delete', key: keyBytes(stamp) }];
 }
 
 async function entryWritesOf(
