@@ -245,6 +245,18 @@ describe('a backup', () => {
     expect(backup).toMatchObject({ kind: 'per-partition', keys: KEYS.length });
   });
 
+  it('starts again if its only partition splits before the export that replaces a snapshot', async () => {
+    const rig = await BackupRig.start(1);
+    const open = vi.spyOn(ClusterSnapshots.prototype, 'open');
+    onTestFinished(() => open.mockRestore());
+    open.mockImplementationOnce((responder) => {
+      responder.reply(refusal('unsupported', 'no snapshots'));
+      queueMicrotask(() => rig.split(4));
+    });
+    expect(await rig.backUp()).toMatchObject({ kind: 'snapshot', keys: KEYS.length });
+    expect(rig.cluster.layout.formerCounts).toEqual([1]);
+  });
+
   it('is restored although a split commits meanwhile, and then verified by a stale client', async () => {
     const rig = await BackupRig.start(1);
     const chunks = await rig.wait(Readable.from(rig.client.backup()).toArray());

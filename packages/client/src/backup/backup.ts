@@ -152,21 +152,8 @@ export async function* backupOf(
   const settings = { ...given, elapsedMs: () => Math.floor(clock.monotonicMs() - startMs) };
   yield encodeBlock({ type: 'begin', clusterId: layout.clusterId, madeMs: clock.wallMs() });
   const settingsSection = beginSettingsSection(settings.readClusterSettings);
-  let totals: Totals | undefined;
-  let obstacle: KvorumError | undefined;
-  try {
-    if (usesSnapshot(layout)) totals = { groups: 1, ...(yield* snapshotSection(core, settings)) };
-  } catch (error) {
-    if (!isObstacle(error)) throw error;
-    if (dataGroups(core.layout ?? layout).length === 1) {
-      // The export is as good a backup, but needs a quorum too.
-      if (error.code === 'unavailable') throw error;
-    } else if (settings.needsSnapshot ?? error.code !== 'unsupported') throw noSnapshot(error);
-    else obstacle = error;
-  }
   const pages = new MissingPages();
-  if (totals === undefined) yield* marksBeforeExports(core, settings);
-  totals ??= yield* groupSections(core, obstacle !== undefined, settings, pages);
+  const { obstacle, ...totals } = yield* keySections(core, layout, settings, pages);
   // In a per-partition backup, a renamed collection's link and pages can be of different moments.
   const checkLinks = () => pages.areVoidInCluster(settings.readValue);
   const isWhole = obstacle === undefined || (await retryAsync(retries(settings), checkLinks, settings.signal));
@@ -180,6 +167,34 @@ export async function* backupOf(
   if (warning === undefined) settings.onKind('snapshot');
   else settings.onKind(obstacle === undefined ? 'snapshot' : 'per-partition', warning);
   return { userKeys: totals.userKeys, isDuringRestore: hasSeenRestore, warning: settingsWarning };
+}
+
+/** Saves a cluster snapshot, or else the exports of the groups. `obstacle` is set if they are of different instants. */
+async function* keySections(
+  core: ClientCore,
+  layout: Layout,
+  settings: SectionSettings,
+  pages: MissingPages,
+): Blocks<Totals & { readonly obstacle?: KvorumError | undefined }> {
+  let obstacle: KvorumError | undefined;
+  try {
+    if (usesSnapshot(layout)) return { groups: 1, ...(yield* snapshotSection(core, settings)) };
+  } catch (error) {
+    if (!isObstacle(error)) throw error;
+    if (dataGroups(core.layout ?? layout).length === 1) {
+      // The export is as good a backup, but needs a quorum too.
+      if (error.code === 'unavailable') throw error;
+    } else if (settings.needsSnapshot ?? error.code !== 'unsupported') throw noSnapshot(error);
+    else obstacle = error;
+  }
+  yield* marksBeforeExports(core, settings);
+  try {
+    return { ...(yield* groupSections(core, obstacle !== undefined, settings, pages)), obstacle };
+  } catch (error) {
+    if (!(error instanceof GroupSplitError)) throw error;
+    // The only group has split, so one instant needs a snapshot again.
+    return yield* keySections(core, core.layout as Layout, settings, pages);
+  }
 }
 
 /** The export of a single data group is consistent too, whatever its protocol, but it cannot be resumed. */
@@ -234,8 +249,8 @@ async function* marksBeforeExports(core: ClientCore, settings: Settings): Blocks
 }
 
 /**
- * Adds the saved entries to `pages`. Without `mayBeSeveral`, the backup must be of one instant, so it fails if its only
- * group is split before the export begins.
+ * Adds the saved entries to `pages`. Without `mayBeSeveral`, the backup must be of one instant, so this throws a
+ * `GroupSplitError` if its only group is split before the export begins.
  */
 async function* groupSections(
   core: ClientCore,
