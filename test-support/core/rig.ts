@@ -183,7 +183,7 @@ export class Replica<Storage extends AppliedStateStorage> {
   }
 
   runAll(commands: readonly Command[], principal = 0, elapsedMs = 0): readonly CommandOutcome[] {
-    const [reply] = this.apply([execute(commands, principal)], elapsedMs);
+    const [reply] = this.apply([{ ...execute(commands, principal), splits: this.state.splits }], elapsedMs);
     return reply?.type === 'results' ? reply.results : [];
   }
 

@@ -1,9 +1,9 @@
 /** How one split divides one group among its heirs. Immutable. */
 import type { GroupId, Routing } from '@kvorum/common';
-import { groupOfHash, keyHash } from '@kvorum/common';
 import type { Counts } from '@kvorum/common/internal';
 import { heirsOf } from '@kvorum/common/internal';
 import type { Flush, StateRecord } from '../storage/record-span.ts';
+import { Placement } from './placement.ts';
 
 /** One of the groups that a cut starts. */
 export interface Heir {
@@ -25,27 +25,15 @@ export function isCutFlush(flush: Flush): flush is CutFlush {
   return (flush as Partial<CutFlush>).cut !== undefined;
 }
 
-export class Division {
+export class Division extends Placement {
   readonly parent: GroupId;
-  readonly routing: Routing;
-  /** Every count of partitions, including the one that this split gives. */
-  readonly counts: Counts;
   /** The parent, and then its children. */
   readonly heirs: readonly GroupId[];
-  readonly #partitions: number;
-  readonly #formerCounts: Counts;
 
+  /** `counts` include the one that this split gives. */
   constructor(parent: GroupId, routing: Routing, counts: Counts) {
+    super(routing, counts);
     this.parent = parent;
-    this.routing = routing;
-    this.counts = counts;
     this.heirs = heirsOf(counts, { group: parent, splits: counts.length - 2 });
-    this.#partitions = counts.at(-1) as number;
-    this.#formerCounts = counts.slice(0, -1);
-  }
-
-  /** The heir of the parent's key between these offsets. */
-  heirOf(key: Uint8Array, start = 0, end = key.length): GroupId {
-    return groupOfHash(keyHash(this, key, start, end), this.#partitions, this.#formerCounts);
   }
 }

@@ -9,10 +9,14 @@ import { copyBytes, Writer } from '@kvorum/common';
 import type { Flush } from '../../storage/record-span.ts';
 import { interleaved } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
+import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { Heir } from '../division.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { encodeRecord, flushAll, SideRecords, SingleRecord } from '../side-records.ts';
+import { Placement } from '../placement.ts';
 import type { Table } from '../state-machine.ts';
+import { storedCounts } from '../stored-counts.ts';
+import type { Lineage } from './lineage.ts';
 import { isPartKey } from './previous-records.ts';
 import type { PreviousValues } from './previous-values.ts';
 import type { Purge, Segment, SegmentCursor } from './segment.ts';
@@ -31,6 +35,8 @@ export class HistoryTable implements Table {
   readonly group: GroupId;
   /** The parts of the history change it in place. */
   readonly summary: Summary;
+  /** Undefined until the history has passed a cut. */
+  readonly placement: Placement | undefined;
   readonly previous: PreviousValues;
   readonly #record: SingleRecord<Summary>;
   readonly #segments: SideRecords<Segment>;
@@ -47,6 +53,7 @@ export class HistoryTable implements Table {
     const copy = { open: new Writer(new Uint8Array(0)).raw(open.written) };
     // A spread would give each group's summary a hidden class of its own, and every put reads it.
     this.summary = Object.assign(emptySummary(), this.#record.value, copy);
+    this.placement = this.summary.lineage && placementOf(place, this.summary.lineage);
     this.#segments = new SideRecords(place, segmentRecord);
     this.#bytes = this.summary.spans.reduce((sum, { bytes }) => sum + bytes, 0);
   }
@@ -171,4 +178,11 @@ export class HistoryTable implements Table {
   describe(): LogFields {
     return this.#bytes === 0 ? {} : { historyBytes: this.#bytes };
   }
+}
+
+function placementOf(place: GroupStorage, { routing, firstSegments }: Lineage): Placement {
+  const counts = storedCounts(place) ?? [];
+  if (counts.length <= firstSegments.length)
+    throw new CorruptRecord(`the history of group ${place.group} has passed more splits than the group`);
+  return new Placement(routing, counts);
 }

@@ -34,7 +34,7 @@ export class HistoryTrimmer {
   constructor(table: HistoryTable) {
     this.#table = table;
     this.#summary = table.summary;
-    table.previous.ceiling = ceilingOf(table.summary, table.summary.header.spareBytes);
+    table.previous.ceiling = ceilingOf(table, table.summary.header.spareBytes);
   }
 
   /** The revision up to which changes were purged or aged out since the state was loaded. */
@@ -69,7 +69,7 @@ export class HistoryTrimmer {
     const { spans, firstStored, openNumber, holds, isRecording } = this.#summary;
     const policy = policyInForce(this.#summary, spareBytes);
     const [oldest] = spans;
-    const budget = budgetOf(policy, sharesOf(this.#summary), spareBytes);
+    const budget = budgetOf(policy, sharesOf(this.#table), spareBytes);
     // A smaller excess waits for the next entry.
     const isOverBudget = this.#mustTrim(budget, spareBytes) || (this.uncounted?.excess ?? 0) > budget / SPANS;
     const canStart = !isRecording && budgetOf(policy, shares, spareBytes) > 0;
@@ -104,7 +104,7 @@ export class HistoryTrimmer {
     const summary = this.#summary;
     const { spans } = summary;
     const policy = policyInForce(summary, summary.header.spareBytes);
-    const budget = budgetOf(policy, sharesOf(summary), summary.header.spareBytes);
+    const budget = budgetOf(policy, sharesOf(this.#table), summary.header.spareBytes);
     while (spans[0] !== undefined && logMs - spans[0].toLogMs >= policy.ageMs) {
       this.#dropOldest();
       this.#endedThrough = summary.floor;
@@ -160,7 +160,7 @@ export class HistoryTrimmer {
     if (this.#table.bytes <= budget) return false;
     const { bytes, deferredBytes } = this.#summary.spans[0] as Span;
     const isMostOfIt = deferredBytes > budget / 2 && this.#table.bytes - bytes < budget / 2;
-    return !isMostOfIt || this.#table.bytes > ceilingOf(this.#summary, spareBytes);
+    return !isMostOfIt || this.#table.bytes > ceilingOf(this.#table, spareBytes);
   }
 
   #dropOldest(): void {
@@ -192,7 +192,7 @@ export class HistoryTrimmer {
   #limitPreviousValues(): void {
     const summary = this.#summary;
     const { previous } = this.#table;
-    const ceiling = ceilingOf(summary, summary.header.spareBytes);
+    const ceiling = ceilingOf(this.#table, summary.header.spareBytes);
     if (ceiling > previous.ceiling && summary.defersFrom !== undefined && summary.spans.length > 0) {
       this.#table.closeSegment();
       previous.keepCeilingBelow(summary.openNumber);

@@ -48,7 +48,7 @@ export class HistoryView {
   /** The limits as of the last entry, without the holds. @internal */
   get limits(): HistoryLimits {
     const { policy, header, timeline } = this.#summary;
-    const bytes = budgetOf(policy, sharesOf(this.#summary), header.spareBytes);
+    const bytes = budgetOf(policy, sharesOf(this.#table), header.spareBytes);
     return { bytes, ageMs: policy.ageMs, sinceMs: timeline?.sinceMs ?? 0 };
   }
 
@@ -93,8 +93,8 @@ export class HistoryView {
 
   /** Whether the change's key belongs to the group now. A parent's segments also hold the keys of its descendants. */
   belongsTo(change: SegmentCursor, group: GroupId = this.#table.group): boolean {
-    const { lineage } = this.#summary;
-    return lineage === undefined ? group === this.#table.group : change.heirIn(lineage) === group;
+    const { placement } = this.#table;
+    return placement === undefined ? group === this.#table.group : change.heirIn(placement) === group;
   }
 
   isPurged(change: SegmentCursor): boolean {

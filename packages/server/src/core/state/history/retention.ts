@@ -1,6 +1,7 @@
 /** How old and how large a group's history may be. Stateless. */
 import type { HistoryPolicy } from '@kvorum/common/internal';
 import { HISTORY_HOLD_MS } from '@kvorum/common/internal';
+import type { HistoryTable } from './history-table.ts';
 import { countAt } from './lineage.ts';
 import type { Summary } from './summary.ts';
 
@@ -18,14 +19,15 @@ export function policyInForce({ policy, holds }: Summary, spareBytes: number | u
 }
 
 /** The largest budget that a hold could bring. */
-export function ceilingOf(summary: Summary, spareBytes: number | undefined): number {
-  return budgetOf(heldPolicy(summary.policy, spareBytes), sharesOf(summary), spareBytes);
+export function ceilingOf(table: HistoryTable, spareBytes: number | undefined): number {
+  return budgetOf(heldPolicy(table.summary.policy, spareBytes), sharesOf(table), spareBytes);
 }
 
 /** The number of groups among which this one divides the policy's size: rule 4 of lineage.ts. */
-export function sharesOf({ header, lineage, spans, openNumber }: Summary): number {
-  if (lineage === undefined || header.shares === 0) return header.shares;
-  return countAt(lineage, spans[0]?.first ?? openNumber);
+export function sharesOf({ summary, placement }: HistoryTable): number {
+  const { header, lineage, spans, openNumber } = summary;
+  if (lineage === undefined || placement === undefined || header.shares === 0) return header.shares;
+  return countAt(lineage, placement.counts, spans[0]?.first ?? openNumber);
 }
 
 function heldPolicy(policy: HistoryPolicy, spareBytes = Infinity): HistoryPolicy {

@@ -26,8 +26,7 @@ import { decodeStored } from '../../storage/storage-ports.ts';
 import type { Lifetime } from '../key-value/key-record.ts';
 import type { RecordKind } from '../side-records.ts';
 import { numberToName, SIDE_RECORD, sideKinds } from '../side-records.ts';
-import type { Lineage } from './lineage.ts';
-import { heirOfKey } from './lineage.ts';
+import type { Placement } from '../placement.ts';
 
 export const PUT = pastKinds.indexOf('put');
 export const DELETE = pastKinds.indexOf('delete');
@@ -233,8 +232,8 @@ export class SegmentCursor {
     return isVisibleIn(range, this.#bytes, this.#keyStart, this.#keyEnd);
   }
 
-  heirIn(lineage: Lineage): GroupId {
-    return heirOfKey(lineage, this.#bytes, this.#keyStart, this.#keyEnd);
+  heirIn(placement: Placement): GroupId {
+    return placement.heirOf(this.#bytes, this.#keyStart, this.#keyEnd);
   }
 
   /** Erases the value and the previous value in a copy of the segment. No change moves, so positions stay valid. */

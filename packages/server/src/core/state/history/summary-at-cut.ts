@@ -6,14 +6,12 @@ import { emptySummary } from './summary.ts';
 
 /** The result shares parts with `summary`, so it must be encoded at once. */
 export function summaryAtCut(summary: Summary, { group, division }: Heir): Summary {
-  const { parent, routing, counts } = division;
+  const { parent, routing } = division;
   // The parent's open segment stays open. Its later changes are no child's, so the filter leaves them out.
   const firstSegment = summary.openNumber + (summary.open.length > 0 ? 1 : 0);
   const timeline = summary.timeline ?? timelineAfterUpgrade(summary);
   const lineage = {
     routing,
-    partitions: counts.at(-1) as number,
-    formerCounts: counts.slice(0, -1),
     firstSegments: [...(summary.lineage?.firstSegments ?? []), firstSegment],
     inherited: summary.lineage?.inherited,
   };

@@ -5,6 +5,8 @@ import { names, Rig, VERSION_3 } from '@kvorum/test-support/core/rig';
 import { b, historyOf, put, setHistory, text } from '@kvorum/test-support/core/values';
 import { HistoryReader } from '../../../../src/core/features/watch/history-reader.ts';
 import { Division } from '../../../../src/core/state/division.ts';
+import { encodeRecord } from '../../../../src/core/state/side-records.ts';
+import { countsRecord } from '../../../../src/core/state/stored-counts.ts';
 import { fateOf } from '../../../../src/core/state/record-fates.ts';
 import { spansOf } from '../../../../src/core/storage/record-span.ts';
 
@@ -28,7 +30,7 @@ function heirOf(parent: Rig, group: number): Rig {
     .flush()
     .storage.dump(1)
     .filter((record) => [...spansOf([record])].every((span) => [group, 'copied'].includes(fateOf(span, DIVISION))));
-  rig.storage.write(group, spansOf(mirrored));
+  rig.storage.write(group, spansOf([...mirrored, encodeRecord(countsRecord, '', DIVISION.counts)]));
   rig.storage.write(
     group,
     spansOf([...parent.state.machine.recordsAtCut({ group, division: DIVISION, tallies: new Map() })]),
