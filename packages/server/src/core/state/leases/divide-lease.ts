@@ -15,35 +15,39 @@ import { mark } from '../../support/marks.ts';
 import type { Division, Heir } from '../division.ts';
 import type { Lease } from './lease-record.ts';
 
-/** Returns the heir's part, if it gets one. `keys` are the names of the part's keys. */
-export function divideLease(lease: Lease, keys: Iterable<string>, { group, division }: Heir): Lease | undefined {
+/** The heirs that get the part's keys, whose names are `keys`. Only those of a home part matter. */
+export function heirsOfKeys({ id }: Lease, keys: Iterable<string>, division: Division): readonly GroupId[] {
+  const heirs = new Set<GroupId>();
+  if (homeOfLease(id) === division.parent) for (const name of keys) heirs.add(division.heirOf(mapKeyToBytes(name)));
+  return [...heirs];
+}
+
+/** Returns the heir's part, if it gets one. `keyHeirs` is the result of `heirsOfKeys`. */
+export function divideLease(lease: Lease, keyHeirs: readonly GroupId[], { group, division }: Heir): Lease | undefined {
   const { claim } = lease;
   const claimHeir = claim && division.heirOf(mapKeyToBytes(claim.name));
   const part = claim === undefined || claimHeir === group ? lease : withoutClaim(lease);
   if (homeOfLease(lease.id) !== division.parent) return part;
 
   if (group !== division.parent) {
-    if (claimHeir !== group && !hasKeyIn(group, keys, division)) return undefined;
+    if (claimHeir !== group && !keyHeirs.includes(group)) return undefined;
     mark('split-lease-copied');
-    return { ...part, links: [], namespace: undefined };
+    return { ...part, links: [], linksOfCuts: undefined, namespace: undefined };
   }
-  const needed = new Set([claimHeir, ...Array.from(keys, (name) => division.heirOf(mapKeyToBytes(name)))]);
+  const needed = new Set([claimHeir, ...keyHeirs]);
   const children = division.heirs.filter((heir) => heir !== group && needed.has(heir));
   const links = [
     ...lease.links.flatMap((link) => copiesOf(link, division)),
     ...children.map((child) => ({ group: child, grantedAt: lease.grantedAt })),
   ];
+  const added = links.length - lease.links.length;
+  const linksOfCuts = added === 0 ? lease.linksOfCuts : (lease.linksOfCuts ?? 0) + added;
   // The listings of a namespace find the lease of a lock by the lock's name.
-  return { ...part, links, namespace: part === lease ? lease.namespace : claim?.name };
+  return { ...part, links, linksOfCuts, namespace: part === lease ? lease.namespace : claim?.name };
 }
 
 function withoutClaim(lease: Lease): Lease {
   return { ...lease, claim: undefined, heldSinceMs: undefined };
-}
-
-function hasKeyIn(group: GroupId, keys: Iterable<string>, division: Division): boolean {
-  for (const name of keys) if (division.heirOf(mapKeyToBytes(name)) === group) return true;
-  return false;
 }
 
 /** The parts that a listed part becomes at the cut of its own group. */

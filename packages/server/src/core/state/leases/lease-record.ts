@@ -9,6 +9,7 @@
  * the lock, the log time at which it got the lock.
  *
  * If a namespace granted the lease (cluster version 8), the byte 3 and the namespace's prefix follow the linked parts.
+ * If cuts have linked parts (cluster version 8), the byte 4 and their number come next.
  */
 import type { LeasePart, Version } from '@kvorum/common';
 import {
@@ -47,6 +48,8 @@ export interface Lease {
   readonly deadlineMs: number;
   /** The parts in other groups, which only the home part lists. */
   readonly links: readonly LeasePart[];
+  /** The number of links that cuts have added. They count against no limit, so a split takes no room from keys. */
+  readonly linksOfCuts?: number | undefined;
   /**
    * The prefix of the namespace that granted the lease, or the name of its lock if a split has moved the claim to
    * another group. It is a map key. Only the home part has it.
@@ -64,15 +67,20 @@ const NO_CLAIM = 0;
 const PLAIN_CLAIM = 1;
 const LABELLED_CLAIM = 2;
 const NAMESPACE = 3;
+const LINKS_OF_CUTS = 4;
 
 /** Named by the id. */
 export const leaseRecords: RecordKind<Lease> = {
   prefix: [SIDE_RECORD, sideKinds.lease],
   what: () => 'a lease',
-  write: (writer, { id, principal, ttlMs, grantedAt, deadlineMs, links, namespace, claim, heldSinceMs }) => {
+  write: (
+    writer,
+    { id, principal, ttlMs, grantedAt, deadlineMs, links, linksOfCuts, namespace, claim, heldSinceMs },
+  ) => {
     writer.uint(id).uint(principal).uint(ttlMs).uint(grantedAt).uint(deadlineMs);
     writer.list(links, (w, link) => w.uint(link.group).uint(link.grantedAt));
     if (namespace !== undefined) writer.u8(NAMESPACE).bytes(mapKeyToBytes(namespace));
+    if (linksOfCuts !== undefined) writer.u8(LINKS_OF_CUTS).uint(linksOfCuts);
     if (claim === undefined) {
       writer.u8(NO_CLAIM);
       return;
@@ -92,9 +100,11 @@ export const leaseRecords: RecordKind<Lease> = {
       deadlineMs: reader.uint(),
       links: reader.list(LEASE_PARTS_MAX, (r) => ({ group: r.uint(PARTITIONS_MAX), grantedAt: r.uint() })),
       namespace: reader.takeMarker(NAMESPACE) ? bytesToMapKey(reader.bytes(NAME_BYTES_MAX)) : undefined,
+      linksOfCuts: reader.takeMarker(LINKS_OF_CUTS) ? reader.uint(LEASE_PARTS_MAX) : undefined,
+      claim: undefined,
     };
     const kind = reader.uint(LABELLED_CLAIM);
-    if (kind === NO_CLAIM) return { ...part, claim: undefined };
+    if (kind === NO_CLAIM) return part;
     const claim = {
       name: bytesToMapKey(reader.bytes(NAME_BYTES_MAX)),
       lease: part.id,

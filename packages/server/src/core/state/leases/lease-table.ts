@@ -6,7 +6,7 @@
  * in the queue, unless its expiry waits for an intent; each claim is in the queue of its lock; every leased key has its
  * part here; a part, its keys and its claim end at one revision, and the next claim gets the lock at that revision.
  */
-import type { Counter, LogFields, Metrics, Version } from '@kvorum/common';
+import type { Counter, GroupId, LogFields, Metrics, Version } from '@kvorum/common';
 import { bytesToMapKey, LEASE_KEYS_MAX, LEASED_BYTES_PER_GROUP_MAX, mapKeyToBytes, NO_KEY } from '@kvorum/common';
 import { hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
@@ -25,7 +25,7 @@ import { encodeRecord, numberToName, SideRecords, storedRecords } from '../side-
 import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, EXPIRED_KEYS_MAX, KEY_WORK_BYTES } from '../state-machine.ts';
 import { chargeLease, tombstoneBytes } from '../tombstone-limit.ts';
-import { divideLease } from './divide-lease.ts';
+import { divideLease, heirsOfKeys } from './divide-lease.ts';
 import type { Claim, Lease } from './lease-record.ts';
 import { leaseRecords } from './lease-record.ts';
 import { leasedKeyBytes } from '../key-value/leased-keys.ts';
@@ -42,6 +42,7 @@ const PART_BYTES = 512;
 const NAME_COPIES = 8;
 /** Marks a dropped part; see `endAll`. No grant has this TTL. */
 const DROPPED_TTL_MS = 0;
+const DROPPED = { ttlMs: DROPPED_TTL_MS, deadlineMs: 0, links: [], linksOfCuts: undefined, claim: undefined } as const;
 
 export class LeaseTable implements Table {
   readonly #records: SideRecords<Lease>;
@@ -56,8 +57,12 @@ export class LeaseTable implements Table {
   readonly #locks = new LockTable();
   /** The number of links of all parts. */
   #links = 0;
+  /** The number of those that cuts have added. */
+  #linksOfCuts = 0;
   /** The approximate memory of the claims and namespaces of all parts. */
   #detailBytes = 0;
+  /** Each part with the heirs of its keys, from the cut on. The table does not change after a cut. */
+  #atCut: (readonly [Lease, readonly GroupId[]])[] | undefined;
 
   constructor(place: GroupStorage, keys: Keyspace, metrics: Metrics, intents: IntentTable, invariants: Invariants) {
     this.#records = new SideRecords(place, leaseRecords);
@@ -135,7 +140,8 @@ export class LeaseTable implements Table {
 
   /** Whether the links and the leased keys may take this much more memory. */
   hasRoomFor(bytes: number): boolean {
-    const usedBytes = this.#keys.leased.bytes + this.#intents.reservedBytes + LINK_BYTES * this.#links;
+    const linkBytes = LINK_BYTES * (this.#links - this.#linksOfCuts);
+    const usedBytes = this.#keys.leased.bytes + this.#intents.reservedBytes + linkBytes;
     return usedBytes + bytes <= LEASED_BYTES_PER_GROUP_MAX;
   }
 
@@ -213,7 +219,7 @@ export class LeaseTable implements Table {
       const endsNow = keyCount === 0 || keysLeft >= 0 || this.#intents.isLocked(leaseLock(lease.id));
       if (endsNow) for (const key of this.#keys.leased.keysOf(lease.id)) this.#keys.drop(key, revision);
       this.#remove(lease);
-      if (!endsNow) this.set({ ...lease, ttlMs: DROPPED_TTL_MS, deadlineMs: 0, links: [], claim: undefined });
+      if (!endsNow) this.set({ ...lease, ...DROPPED });
     }
   }
 
@@ -293,8 +299,10 @@ export class LeaseTable implements Table {
   }
 
   *recordsAtCut(heir: Heir): Iterable<StateRecord> {
-    for (const lease of this.inOrder()) {
-      const part = divideLease(lease, this.#keys.leased.namesOf(lease.id), heir);
+    const { leased } = this.#keys;
+    this.#atCut ??= this.inOrder().map((lease) => [lease, heirsOfKeys(lease, leased.namesOf(lease.id), heir.division)]);
+    for (const [lease, keyHeirs] of this.#atCut) {
+      const part = divideLease(lease, keyHeirs, heir);
       if (part !== undefined) yield encodeRecord(leaseRecords, numberToName(part.id), part);
     }
   }
@@ -346,6 +354,7 @@ export class LeaseTable implements Table {
       );
     this.#deadlines.set(lease.id, lease.deadlineMs);
     this.#links += lease.links.length - (before?.links.length ?? 0);
+    this.#linksOfCuts += (lease.linksOfCuts ?? 0) - (before?.linksOfCuts ?? 0);
     this.#detailBytes += detailBytesOf(lease) - detailBytesOf(before);
     if (lease.claim !== undefined && before?.claim === undefined) this.#locks.append(lease.claim);
   }
@@ -360,6 +369,7 @@ export class LeaseTable implements Table {
     if (own?.delete(id) === true && own.size === 0) this.#byPrincipal.delete(principal);
     this.#deadlines.delete(id);
     this.#links -= links.length;
+    this.#linksOfCuts -= lease.linksOfCuts ?? 0;
     this.#detailBytes -= detailBytesOf(lease);
     return claim && this.#locks.remove(claim);
   }

@@ -1,6 +1,6 @@
 /** What the cuts of a split do to leases and locks, against a model that knows no groups. */
 import type { Command, GroupId, LeaseId, LeasePart, LeaseStatus, RenewedLease } from '@kvorum/common';
-import { groupOfHash, homeOfLease, keyHash, NO_KEY, withIdempotency } from '@kvorum/common';
+import { groupOfHash, homeOfLease, keyHash, LEASED_BYTES_PER_GROUP_MAX, NO_KEY, withIdempotency } from '@kvorum/common';
 import type { Counts } from '@kvorum/common/internal';
 import { Noise } from '@kvorum/testing';
 import { describe, expect, it } from 'vitest';
@@ -22,6 +22,7 @@ import {
 import { b } from '@kvorum/test-support/core/values';
 import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { Division } from '../../../../src/core/state/division.ts';
+import { LINK_BYTES } from '../../../../src/core/state/leases/lease-table.ts';
 import { fateOf } from '../../../../src/core/state/record-fates.ts';
 import { spansOf } from '../../../../src/core/storage/record-span.ts';
 
@@ -238,6 +239,25 @@ describe('a cut', () => {
       { type: 'refused', code: 'lease-expired' },
       { type: 'acquired', lease: leaseId(3) + 1 },
     ]);
+  });
+
+  it('takes no room from leased keys for the parts that it adds to a list', () => {
+    const groups = new Groups(2);
+    groups.at(1).run(grant(1, TTL_MS));
+    for (const key of names(8)) groups.put(key, leaseId(1));
+    const hasFormerRoom = (): boolean => {
+      const { leases, keys } = groups.at(1).state.coordination.tables;
+      return leases.hasRoomFor(LEASED_BYTES_PER_GROUP_MAX - keys.leased.bytes - LINK_BYTES);
+    };
+    expect(hasFormerRoom()).toBe(true);
+    for (const factor of [16, 2]) {
+      groups.split(factor);
+      groups.renew(leaseId(1));
+      expect(hasFormerRoom()).toBe(true);
+    }
+    groups.revoke(leaseId(1));
+    const { leases } = groups.at(1).state.coordination;
+    expect([0, 1].map((excess) => leases.hasRoomFor(LEASED_BYTES_PER_GROUP_MAX + excess))).toEqual([true, false]);
   });
 
   it('gives every heir the stored result of a grant', () => {
