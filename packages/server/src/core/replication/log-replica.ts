@@ -111,7 +111,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.cuts = new Cuts(seat, this.#state, log);
     this.#upgradeDowntime = new UpgradeDowntime(seat, log, this.#state);
     const suspendedMs = (): number => seat.suspendedMs() + this.#upgradeDowntime.countedMs;
-    this.#time = new TickSchedule(extended(seat, { suspendedMs }), this.#log, this.#state, stamp);
+    this.#time = new TickSchedule(extended(seat, { suspendedMs }), this.#log, this.#state, this.cuts, stamp);
     this.credit = this.#time.credit;
     this.#proposals = new Proposals(settings.limits, metrics, this.#arena, this.#time.expiryPacer);
     this.deferral = new Deferral(this.#log, this.#codec, () => this.#hasWaiters() || this.#time.hasImminentDeadline);

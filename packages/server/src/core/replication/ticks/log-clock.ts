@@ -4,8 +4,8 @@
  *
  * A replica measures from when it proposed or received its last entry, or from its restart. An entry is received after
  * it was proposed, so log time never runs ahead of real time, under any leader. Time in which no request could be
- * served counts as outage: the group had no leader with a majority, or this node was paused. Followers measure outages
- * too, so an election extends leases only by the real outage.
+ * served counts as outage: the group had no leader with a majority or was making a cut, or this node was paused.
+ * Followers measure outages too, so an election extends leases only by the real outage.
  */
 import type { Timings } from '@kvorum/common';
 import type { Elapsed } from '../../state/batch.ts';

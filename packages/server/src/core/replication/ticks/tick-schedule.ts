@@ -11,6 +11,7 @@ import { isBlank } from '../../state/batch.ts';
 import type { GroupState } from '../../state/group-state.ts';
 import type { LogTime } from '../../state/state-machine.ts';
 import type { TimeStamp } from '../../storage/time-stamp.ts';
+import type { Cuts } from '../split/cuts.ts';
 import { DowntimeCredit } from './downtime-credit.ts';
 import { ExpiryPacer } from './expiry-pacer.ts';
 import { LogClock } from './log-clock.ts';
@@ -37,11 +38,15 @@ export class TickSchedule<T extends LogTypes> {
   readonly #seat: LogSeat;
   readonly #log: ReplicatedLog<T>;
   readonly #state: GroupState;
+  readonly #cuts: Pick<Cuts, 'isDue'>;
+  /** Whether the step began after a cut and before the reload, which the step may make. */
+  #mayReload = false;
 
-  constructor(seat: LogSeat, log: ReplicatedLog<T>, state: GroupState, stamp?: TimeStamp) {
+  constructor(seat: LogSeat, log: ReplicatedLog<T>, state: GroupState, cuts: Pick<Cuts, 'isDue'>, stamp?: TimeStamp) {
     this.#seat = seat;
     this.#log = log;
     this.#state = state;
+    this.#cuts = cuts;
     this.clock = new LogClock(seat.settings.timings, seat.clock.monotonicMs());
     this.credit = new DowntimeCredit(seat, log, state, this.clock, stamp);
     this.expiryPacer = new ExpiryPacer(seat, log, state);
@@ -122,6 +127,7 @@ export class TickSchedule<T extends LogTypes> {
 
   /** Called at the start of a step. */
   onTurn(nowMs: number): void {
+    this.#mayReload = this.#state.awaitsReload;
     this.credit.onTurn(this.clock.onTurn(nowMs), nowMs);
   }
 
@@ -146,7 +152,9 @@ export class TickSchedule<T extends LogTypes> {
     this.credit.onStepEnd(leader, nowMs);
     const isFollowing = leader !== 0 && leader !== this.#seat.self;
     const isServing = this.#log.hasQuorum && !this.credit.isPolling;
-    this.clock.onTurnEnd(isServing || (isFollowing && this.#isLeaderTicking(nowMs)));
+    // A client with the new layout cannot renew its leases from the commit of a split until the end of the reload.
+    const isSplitting = this.#cuts.isDue || this.#state.awaitsReload || this.#mayReload;
+    this.clock.onTurnEnd(!isSplitting && (isServing || (isFollowing && this.#isLeaderTicking(nowMs))));
     this.estimate.update(this.#state.applied, nowMs);
     this.estimate.raiseTo(this.credit.knownMs(nowMs));
   }

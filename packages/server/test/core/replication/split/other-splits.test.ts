@@ -1,9 +1,9 @@
 /** Requests that were routed under other splits than their group has, and transactions during a split. */
 import { expectMark } from '@kvorum/test-support/core/expect-mark';
-import { step } from '@kvorum/test-support/core/rig';
-import { get } from '@kvorum/test-support/core/secured-cluster';
+import { grant, renew, step } from '@kvorum/test-support/core/rig';
+import { ANONYMOUS, get } from '@kvorum/test-support/core/secured-cluster';
 import { add, b, put } from '@kvorum/test-support/core/values';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { nodeRequest, soleOutcome } from '../../../../src/core/messages/sole-command.ts';
 import { abort, distributed, gist, intentOf, prepare } from '../../features/transactions/commands.ts';
 import { KEYS, SplittingCluster, valueIn } from './splitting-cluster.ts';
@@ -100,6 +100,41 @@ describe('the drain', () => {
     cluster.expectDivided();
   });
 
+  it('does not count against a lease whose holder has the new layout, and so gets no answer', () => {
+    const cluster = new SplittingCluster();
+    const release = block(cluster, 1);
+    cluster.beginSplit(2);
+    cluster.awaitCommit(2);
+    cluster.outcomeOf(cluster.request(grant(1, 1000), 0, 1));
+    const renewal = cluster.request(renew(1), 1, 1);
+    cluster.nodes.run(2000);
+    expect(gist(cluster.outcomeOf(renewal))).toBe('busy');
+    release();
+    cluster.expectDivided();
+    expect(cluster.outcomeOf(renewal)).toMatchObject({ leases: [{ parts: [] }] });
+    cluster.nodes.run(2000);
+    expect(cluster.outcomeOf(cluster.request(renew(1), 1, 1))).toMatchObject({ leases: [undefined] });
+  });
+
+  it('allows no direct read, and a read from before it is not confirmed after the cut', () => {
+    const cluster = new SplittingCluster();
+    const reads = cluster.nodes.server(cluster.leaderOf(1)).node.directReadsOf(ANONYMOUS);
+    const before = KEYS.map((key) => reads.read(b(key)));
+    expect(before).not.toContain(undefined);
+    const release = block(cluster, 1);
+    cluster.beginSplit(2);
+    cluster.awaitCommit(2);
+    cluster.nodes.until(() => cluster.replica(cluster.leaderOf(1), 1).cuts.isDue);
+    const [staying, moving] = [1, 2].map((group) => keyIn(cluster, group));
+    expect([staying, moving].map((key) => reads.read(b(key)))).toEqual([undefined, undefined]);
+    release();
+    cluster.expectDivided();
+    expect(reads.read(b(staying))?.found?.value).toEqual(b(staying));
+    const confirmed = vi.fn();
+    reads.confirm(before[KEYS.indexOf(moving)], confirmed);
+    expect(confirmed.mock.calls).toEqual([[false]]);
+  });
+
   it('refuses the prepares of the old splits, until the cut of home proves that they never commit', () => {
     const cluster = new SplittingCluster({ partitions: 2 });
     const releases = [1, 2].map((group) => block(cluster, group));
@@ -134,6 +169,39 @@ describe('the drain', () => {
     expect(part(2, [step.put(KEYS[1], 'never')])).toMatchObject(NEVER_RAN);
     cluster.expectDivided();
   });
+});
+
+it('the commit of a cut does not count against a lease, however slow it is', () => {
+  const cluster = new SplittingCluster({ nodes: 1 });
+  const { nodes } = cluster;
+  cluster.outcomeOf(cluster.request(grant(1, 3000), 0, 1));
+  const { stateStorage } = nodes.server(1);
+  const commit = stateStorage.commit.bind(stateStorage);
+  const { applied } = cluster.replica(1, 1);
+  vi.spyOn(stateStorage, 'commit').mockImplementation((...rest) => {
+    if (applied.isBeingReplaced) nodes.clock.setTimer(4000, () => commit(...rest));
+    else commit(...rest);
+  });
+  const startMs = nodes.clock.monotonicMs();
+  cluster.split(2);
+  expect(nodes.clock.monotonicMs() - startMs).toBeGreaterThan(4000);
+  expect(cluster.outcomeOf(cluster.request(renew(1), 1, 1))).toMatchObject({ leases: [{ parts: [] }] });
+});
+
+it('a cut ends the reservations of the parent', () => {
+  const cluster = new SplittingCluster();
+  const keys = KEYS.map(b);
+  const reserve = { type: 'reserve', key: keys[0], reads: [], writes: keys };
+  const ask = (reservation: number) => cluster.send({ ...cluster.request(reserve, 0), reservation });
+  const leader = cluster.replica(cluster.leaderOf(1), 1);
+  cluster.beginSplit(2);
+  cluster.awaitCommit(2);
+  expect(soleOutcome(ask(7)())).toMatchObject({ state: 'granted' });
+  expect([leader.splits, leader.reservations.isEmpty]).toEqual([0, false]);
+  cluster.nodes.until(() => leader.splits === 1 && !leader.applied.isBeingReplaced);
+  expect([leader.serves, leader.reservations.isEmpty]).toEqual([true, true]);
+  expect(ask(7)()).toMatchObject(NEVER_RAN);
+  expect(leader.reservations.isEmpty).toBe(true);
 });
 
 it('a follower that has missed the cut answers only the reads that allow its staleness', () => {
