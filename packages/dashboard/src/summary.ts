@@ -36,6 +36,7 @@ export function summarize(observation: Observation, seesQuota: (prefix: string) 
   const view = viewCluster(layout, answers, Date.now(), seesQuota);
   const { health, findings, leaders, backup, revert, indexBacklog } = view;
   const inSyncOn = new Map(answers.map(({ id, status }) => [id, status && groupsInSync(status)]));
+  const firstHashes = view.groups.map(({ hashes }) => hashes?.[0] ?? -1).sort((a, b) => a - b);
   return {
     ...base,
     epoch: layout.epoch,
@@ -43,9 +44,20 @@ export function summarize(observation: Observation, seesQuota: (prefix: string) 
     health,
     findings,
     nodes: layout.nodes.map((node, place) => viewNode(node, answers[place] as TimedAnswer, view.groups, nowMs)),
-    groups: view.groups.map(({ id, members, leader, state, ballot, decidedIndex }) => {
+    groups: view.groups.map(({ id, hashes, members, leader, state, ballot, decidedIndex }) => {
       const inSync = members.filter((member) => inSyncOn.get(member)?.has(id)).length;
-      return { id, members, inSync, leader, state, ballot, decidedIndex, move: layout.groups[id]?.move };
+      const place = firstHashes.indexOf(hashes?.[0] ?? -1);
+      return {
+        id,
+        ...(place !== id && { place }),
+        members,
+        inSync,
+        leader,
+        state,
+        ballot,
+        decidedIndex,
+        move: layout.groups[id]?.move,
+      };
     }),
     spares: view.spares.map(({ address }) => address).sort(),
     leaders,

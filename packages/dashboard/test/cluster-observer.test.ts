@@ -76,6 +76,12 @@ test.each<[string, (rig: Rig) => unknown, number[]]>([
   expect((await rig.view()).groups.map((group) => group.inSync)).toEqual(inSync);
 });
 
+test('places each child beside its parent on the ring', async () => {
+  const rig = new Rig(3, 6);
+  rig.knownLayout = { ...rig.knownLayout, formerCounts: [2] };
+  expect((await rig.view()).groups.map(({ id, place = id }) => place)).toEqual([0, 1, 4, 2, 5, 3, 6]);
+});
+
 test('shows the setting of the leaders, and the node that leads all its partitions', async () => {
   const rig = new Rig();
   expect((await rig.view()).leaders).toEqual({ mode: 'even' });

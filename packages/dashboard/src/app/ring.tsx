@@ -1,7 +1,7 @@
 /**
  * The hash ring. Each partition is a sector: its leader in the wide band, and its other members in thin bands inside.
  * Sectors of one style share a path, so the number of elements does not grow with the number of partitions. State: the
- * group under the pointer.
+ * place under the pointer.
  */
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
@@ -29,10 +29,10 @@ interface Props {
 }
 
 export function Ring({ groups, down }: Props): JSX.Element {
-  const [pointedId, setPointedId] = useState<number>();
+  const [pointedPlace, setPointedPlace] = useState<number>();
   const partitions = groups.slice(1);
   const count = partitions.length;
-  const pointed = pointedId === undefined ? undefined : groups[pointedId];
+  const pointed = groups.find(({ id, place = id }) => place === pointedPlace);
   const paths = useMemo(() => [...bands(partitions, down)], [groups, down]);
   const failing = partitions.filter((group) => !isServing(group)).length;
 
@@ -40,7 +40,7 @@ export function Ring({ groups, down }: Props): JSX.Element {
     const { left, top, width, height } = currentTarget.getBoundingClientRect();
     const [x, y] = [clientX - left - width / 2, clientY - top - height / 2];
     const turns = (Math.atan2(x, -y) / (2 * Math.PI) + 1) % 1;
-    setPointedId(Math.hypot(x, y) / (width / 2) < FOLLOWERS_INNER / EDGE ? 0 : 1 + Math.floor(turns * count));
+    setPointedPlace(Math.hypot(x, y) / (width / 2) < FOLLOWERS_INNER / EDGE ? 0 : 1 + Math.floor(turns * count));
   };
   const centre = pointed
     ? [
@@ -62,13 +62,13 @@ export function Ring({ groups, down }: Props): JSX.Element {
         role="img"
         aria-label={`A ring of ${plural(count, 'partition')}, ${count - failing} serving. The table lists their leaders.`}
         onPointerMove={point}
-        onPointerLeave={() => setPointedId(undefined)}
+        onPointerLeave={() => setPointedPlace(undefined)}
       >
         {paths.map(([style, path]) => (
           <path key={style} class={style} d={path} />
         ))}
         {pointed && pointed.id > 0 && (
-          <path class="pointed" d={sector(pointed.id, count, LEADER_INNER, LEADER_OUTER)} />
+          <path class="pointed" d={sector(pointed.place ?? pointed.id, count, LEADER_INNER, LEADER_OUTER)} />
         )}
         {count <= LABELLED_MAX && partitions.map((group) => <Labels key={group.id} group={group} count={count} />)}
         <text class="figure" y={-14}>
@@ -86,13 +86,13 @@ export function Ring({ groups, down }: Props): JSX.Element {
 }
 
 function Labels({
-  group: { id, state, leader },
+  group: { id, place = id, state, leader },
   count,
 }: {
   readonly group: GroupView;
   readonly count: number;
 }): JSX.Element {
-  const turns = (id - 0.5) / count;
+  const turns = (place - 0.5) / count;
   const band = at(turns, (LEADER_INNER + LEADER_OUTER) / 2);
   return (
     <>
@@ -119,9 +119,9 @@ function leadership({ state, leader }: GroupView): string {
 /** Path data by CSS class. */
 function bands(partitions: readonly GroupView[], down: ReadonlySet<number>): Map<string, string> {
   const paths = new Map<string, string>();
-  for (const { id, state, leader, members, move } of partitions) {
+  for (const { id, place = id, state, leader, members, move } of partitions) {
     const draw = (style: string, inner: number, outer: number): void =>
-      void paths.set(style, (paths.get(style) ?? '') + sector(id, partitions.length, inner, outer));
+      void paths.set(style, (paths.get(style) ?? '') + sector(place, partitions.length, inner, outer));
 
     // Without a label, a failing partition stands out by its length.
     if (state !== 'ok') draw('failing', LEADER_INNER, partitions.length > LABELLED_MAX ? NUMBERS : LEADER_OUTER);
@@ -139,11 +139,11 @@ function bands(partitions: readonly GroupView[], down: ReadonlySet<number>): Map
   return paths;
 }
 
-function sector(id: number, count: number, inner: number, outer: number): string {
+function sector(place: number, count: number, inner: number, outer: number): string {
   const halfGap = count > SEPARATED_MAX ? 0 : Math.min(1.5, 48 / count);
   const edge = (radius: number, isClockwise: boolean): string => {
     const half = (0.5 / count - halfGap / (2 * Math.PI * radius)) * (isClockwise ? 1 : -1);
-    const [from, to] = [at((id - 0.5) / count - half, radius), at((id - 0.5) / count + half, radius)];
+    const [from, to] = [at((place - 0.5) / count - half, radius), at((place - 0.5) / count + half, radius)];
     return `${from.x} ${from.y}A${radius} ${radius} 0 ${Number(count === 1)} ${Number(isClockwise)} ${to.x} ${to.y}`;
   };
   return `M${edge(outer, true)}L${edge(inner, false)}Z`;

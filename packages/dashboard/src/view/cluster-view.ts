@@ -105,6 +105,8 @@ export function latencyBoundMs(bucket: number): number {
 
 export interface GroupView {
   readonly id: number;
+  /** The place of its range among the ranges of hashes, from 1. Absent if it equals `id`, as it does before a split. */
+  readonly place?: number;
   readonly members: readonly number[];
   /** The number of members that answer and have a current copy. */
   readonly inSync: number;
