@@ -48,7 +48,9 @@ function describe(found: Inspection): string {
   ].filter(([, value]) => value !== '');
   const header = ['GROUP', 'PROTOCOL', 'LOG', 'LOG BYTES', 'APPLIED', 'KEYS', 'STATE BYTES'];
   const groupLines = groups.length === 0 ? [] : ['', ...textTable([header, ...groups.map(row)]), ''];
-  return [...textTable(facts), ...groupLines, ...tagLines(groups), ...damageLines(found)].join('\n');
+  return [...textTable(facts), ...groupLines, ...shadowLines(groups), ...tagLines(groups), ...damageLines(found)].join(
+    '\n',
+  );
 }
 
 function damageLines({ damage, directory }: Inspection): string[] {
@@ -57,6 +59,17 @@ function damageLines({ damage, directory }: Inspection): string[] {
     ...damage.map((each) => `DAMAGE: ${each}`),
     `Run "kvorum server repair ${directory}" to recover the data from the other nodes.`,
   ];
+}
+
+/** Lists the copies of a split, whose disk space the groups' sizes leave out. */
+function shadowLines(groups: readonly GroupInspection[]): string[] {
+  const rows = groups.flatMap(({ group, shadows }) =>
+    shadows
+      ? [[group, shadows.partitions, shadows.copiedBytes, shadows.isReady ? 'ready' : 'copying'].map(String)]
+      : [],
+  );
+  if (rows.length === 0) return [];
+  return [...textTable([['SHADOWS OF GROUP', 'FOR PARTITIONS', 'COPIED BYTES', 'STATE'], ...rows]), ''];
 }
 
 /** Lists the largest routing tags, because the keys of one tag cannot be spread over several groups. */

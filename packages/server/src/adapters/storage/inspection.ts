@@ -7,6 +7,7 @@ import path from 'node:path';
 import type { Layout, NodeId } from '@kvorum/common';
 import { defaultLimits, defaultTimings, hostsOf } from '@kvorum/common';
 import type { StoredLog, TagFigures } from '../../core/index.ts';
+import { storedProgress } from '../../core/replication/split/progress.ts';
 import { isTombstone } from '../../core/storage/tombstone.ts';
 import { checkFits, CorruptRecord, examineState, readIdentity, readStoredLayout } from '../../core/index.ts';
 import { systemClock } from '../process/system-clock.ts';
@@ -60,6 +61,8 @@ export interface GroupInspection {
   readonly keys: number | undefined;
   /** The size of the stored state. */
   readonly bytes: number | undefined;
+  /** The copy of the state that a split has made so far. Absent if there is none. */
+  readonly shadows?: { readonly partitions: number; readonly copiedBytes: number; readonly isReady: boolean };
 }
 
 /** The most attempts at a read. A running server may recycle a file while it is being read. */
@@ -115,6 +118,7 @@ export async function inspect(directory: string): Promise<Inspection> {
     .map(({ id, protocol }): GroupInspection => {
       const stored = whole(() => log?.groups.get(id)?.read());
       const state = whole(() => states && examineState(id, states));
+      const progress = whole(() => states && storedProgress(states, id));
       const registers = whole(() => own?.registers.readRecords(id)) ?? [];
       whole(() => {
         if (stored !== undefined && !isTombstone(stored) && state?.isInstalled === false)
@@ -129,6 +133,13 @@ export async function inspect(directory: string): Promise<Inspection> {
         keys: state && state.keys + registers.length,
         bytes:
           state && state.bytes + registers.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0),
+        ...(progress && {
+          shadows: {
+            partitions: progress.counts.at(-1) as number,
+            copiedBytes: progress.copiedBytes,
+            isReady: progress.cursor === undefined,
+          },
+        }),
       };
     });
   // A scrub also reads what no group needs any more. Beside a server, its files could vanish.
