@@ -31,7 +31,7 @@ import type {
 } from '@kvorum/common';
 import { copyBytes, decodeChanges, KvorumError } from '@kvorum/common';
 import type { LargeCommit } from '@kvorum/common/internal';
-import { checkInvariant, splitsOf } from '@kvorum/common/internal';
+import { checkInvariant, countsOf, splitsOf } from '@kvorum/common/internal';
 import type { Answer, ReplyStream } from '../links/node-link.ts';
 import type { ResetReason } from './followed-group.ts';
 import { FollowedGroup } from './followed-group.ts';
@@ -111,6 +111,8 @@ export class Subscription {
   /** When the last pause ended. */
   #resumedMs = -Infinity;
   #resets = 0;
+  /** The counts of partitions in the last layout that the listener has been told of. Only a recovery can take a split back. */
+  #counts: string;
   #splits: number;
   #isClosed = false;
 
@@ -128,6 +130,7 @@ export class Subscription {
     this.target = target;
     this.#listener = listener;
     this.#onClosed = onClosed;
+    this.#counts = splitCountsOf(host.layout());
     this.#splits = splitsOf(host.layout() ?? {});
     this.#groups = starts.map(({ group, from }) => new FollowedGroup(host, group, from));
     this.#place(this.#groups);
@@ -200,7 +203,8 @@ export class Subscription {
 
   onLayout(layout: Layout): void {
     const [first] = this.#groups;
-    if (first === undefined || splitsOf(layout) <= this.#splits) return;
+    if (first === undefined || splitCountsOf(layout) === this.#counts) return;
+    this.#counts = splitCountsOf(layout);
     this.#splits = splitsOf(layout);
     if (this.#listener.onSplit === undefined) this.#reset(first.group, 'split');
     else this.#listener.onSplit(layout);
@@ -449,4 +453,9 @@ export class Subscription {
     this.#queued = [];
     this.#parked = [];
   }
+}
+
+/** The counts of partitions as text. It is empty before the first split. */
+function splitCountsOf(layout: Layout | undefined): string {
+  return layout?.formerCounts === undefined ? '' : countsOf(layout).join();
 }

@@ -1,31 +1,15 @@
 /** The loss of nodes during and after a split. */
 import { plannedCountsOf } from '@kvorum/common/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { BackupRig, KEYS } from '@kvorum/test-support/core/backup-rig';
 import type { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
-import { LayoutManager } from '../../../../src/core/cluster/membership/layout-manager.ts';
 import { Shadows } from '../../../../src/core/replication/split/shadows.ts';
-import { expectKeys, filled, markRestore, recoverWithout } from './split-rig.ts';
+import { expectKeys, filled, hideFromThird, markRestore, recoverWithout, splitWithoutThird } from './split-rig.ts';
 
 function expectThirdToRecover(cluster: MemoryCluster, partitions: number): void {
   recoverWithout(cluster, [1, 2]);
   expect(cluster.layout.groups).toHaveLength(1 + partitions);
   expectKeys(cluster, 3);
-}
-
-/** Isolates the third node, which also misses all layouts until the returned function is called. */
-function hideFromThird(cluster: MemoryCluster): () => void {
-  const { adopt } = LayoutManager.prototype;
-  const spy = vi.spyOn(LayoutManager.prototype, 'adopt').mockImplementation(function (this: LayoutManager, layout) {
-    if (this.current !== cluster.server(3).node.layout) adopt.call(this, layout);
-  });
-  onTestFinished(() => spy.mockRestore());
-  cluster.isolate(3);
-  return () => spy.mockRestore();
-}
-
-function splitWithoutThird(cluster: MemoryCluster, count: number): void {
-  cluster.request(1, { type: 'partitions', count });
-  cluster.until(() => cluster.layout.groups.length === 1 + count && cluster.layout.goal === undefined);
 }
 
 it.each([
@@ -61,6 +45,36 @@ it('stops a lost node that returns with a split of which the survivor knew nothi
   cluster.until(() => onRejected.mock.calls.length === 2);
   expect(onRejected).toHaveBeenCalledWith(expect.stringContaining('start the server with an empty --data-dir'));
   expectKeys(cluster, 3);
+});
+
+it('serves the clients that knew a split which the recovery has undone', async () => {
+  const rig = await BackupRig.start(1);
+  const { cluster, client } = rig;
+  cluster.run(500);
+  const reveal = hideFromThird(cluster);
+  cluster.run(2000);
+  splitWithoutThird(cluster, 4);
+  rig.isCut = (one) => one === 3;
+  await rig.wait(Promise.all(KEYS.map((key) => client.put(key, 'lost'))));
+  const watch = client.watch({ prefix: 'key/' });
+  await rig.wait(watch.ready);
+  for (const node of [1, 2]) rig.kill(node);
+  reveal();
+  rig.isCut = () => false;
+  const pending = KEYS.map((key) =>
+    client.get(key, { timeoutMs: 20_000 }).then(
+      (found) => found?.text,
+      ({ code }) => code,
+    ),
+  );
+  recoverWithout(cluster, [1, 2]);
+  for (const outcome of await rig.wait(Promise.all(pending)))
+    expect(['old', 'timeout', 'unavailable']).toContain(outcome);
+  await rig.wait(Promise.all(KEYS.map((key) => client.put(key, 'new'))));
+  expect(await rig.wait(client.count())).toBe(KEYS.length);
+  const types = [];
+  while (types.at(-1) !== 'reset') types.push((await rig.wait(watch.next())).value?.type);
+  await rig.wait(watch.close());
 });
 
 it('heals the other partitions while one has no quorum for its cut', () => {

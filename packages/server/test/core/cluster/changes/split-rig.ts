@@ -2,10 +2,11 @@
 import type { Command, CommandResult, GroupId, GroupRequest, ReplyBody } from '@kvorum/common';
 import { encodeCommands, encodeRestoreMarker, encodeUtf8, groupOfKey, RESTORE_MARKER_KEY } from '@kvorum/common';
 import { splitsOf } from '@kvorum/common/internal';
-import { expect } from 'vitest';
+import { expect, onTestFinished, vi } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { parseNodeStatus } from '../../../../../client/src/cluster/status/node-status.ts';
 import { planRecovery, recoveryChange } from '../../../../../client/src/cluster/status/recovery-plan.ts';
+import { LayoutManager } from '../../../../src/core/cluster/membership/layout-manager.ts';
 import type { NodeOptions } from '../../../../src/core/index.ts';
 
 const KEYS = Array.from({ length: 16 }, (_, number) => encodeUtf8(`key-${number}`));
@@ -77,4 +78,20 @@ export function recoverWithout(cluster: MemoryCluster, lost: readonly number[]):
   const plan = planRecovery(survey);
   if (plan.groups.length > 0) cluster.change(ports[0] ?? 0, recoveryChange(survey, plan));
   else cluster.settle();
+}
+
+/** Isolates the third node, which also misses all layouts until the returned function is called. */
+export function hideFromThird(cluster: MemoryCluster): () => void {
+  const { adopt } = LayoutManager.prototype;
+  const spy = vi.spyOn(LayoutManager.prototype, 'adopt').mockImplementation(function (this: LayoutManager, layout) {
+    if (this.current !== cluster.server(3).node.layout) adopt.call(this, layout);
+  });
+  onTestFinished(() => spy.mockRestore());
+  cluster.isolate(3);
+  return () => spy.mockRestore();
+}
+
+export function splitWithoutThird(cluster: MemoryCluster, count: number): void {
+  cluster.request(1, { type: 'partitions', count });
+  cluster.until(() => cluster.layout.groups.length === 1 + count && cluster.layout.goal === undefined);
 }
