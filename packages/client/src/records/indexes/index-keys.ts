@@ -11,8 +11,7 @@
  * - For an entry: the same, and the record's position. The value is the record's key.
  * - For a stamp: `x`, the SHA-256 of the record's stored key, `.` and a number. The value is empty. `touch` and
  *   `persist` write the stamp, which lives ten minutes. Its number is the lowest that routes it to the record's
- *   partition under the cluster's first count. After a split, they write a second one under the present count. Keys
- *   with `y` are never written.
+ *   partition under the cluster's first count. Keys with `y` are never written.
  *
  * A position is the encoded value, followed by the record's key as text unless the index is unique. A position above
  * 512 characters is stored as its first 512 and the SHA-256 of the whole. Digests are lowercase hexadecimal.
