@@ -183,6 +183,7 @@ export {
   lineageOf,
   plannedCountsOf,
   SPLIT_FACTOR_MAX,
+  splitBytes,
   SPLITS_MAX,
   splitsOf,
 } from './layout/splits.ts';

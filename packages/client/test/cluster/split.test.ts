@@ -18,15 +18,17 @@ function accepting(layout = start): ScriptedCluster {
 describe('the plan', () => {
   it('names the disk space, the time and the clients of 0.7', async () => {
     const cluster = accepting();
-    cluster.fieldsOf = (node) => ({ splitNeeds: { bytes: node, spareBytes: 9, durationMs: 10 * node } });
+    cluster.fieldsOf = (node) => ({
+      splitNeeds: { bytes: node, commonBytes: 1, spareBytes: 9, durationMs: 10 * node },
+    });
     const shop = { token: '', address: '10.0.0.9', name: 'shop' };
     const groups = [{ ...shop, outdatedConnections: 2 }, { name: 'new' }];
     cluster.clientsOf = (node) => (node === 2 ? { groups, outdatedConnections: 2 } : { groups: [] });
     expect((await cluster.api.plan(request)).split).toEqual({
       from: 1,
       to: 2,
-      disks: THREE.map((node) => ({ node, neededBytes: node, spareBytes: 9 })),
-      durationMs: 30,
+      disks: THREE.map((node) => ({ node, neededBytes: node + 1, spareBytes: 9 })),
+      durationMs: 40,
       refusedConnections: 2,
       refusedClients: [{ node: 'n2', ...shop, connections: 2 }],
     });

@@ -78,3 +78,8 @@ export function countsProblem(counts: Counts): string | undefined {
   const isValid = factors.every((factor) => Number.isInteger(factor) && factor > 1 && factor <= SPLIT_FACTOR_MAX);
   return isValid ? undefined : `the counts of partitions ${counts.join(', ')}, which no splits can give`;
 }
+
+/** The disk space that a split by this factor takes on a node with these `splitNeeds` in its status. @internal */
+export function splitBytes(needs: { readonly bytes: number; readonly commonBytes: number }, factor: number): number {
+  return needs.bytes + (factor - 1) * needs.commonBytes;
+}

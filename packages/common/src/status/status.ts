@@ -77,9 +77,18 @@ export type NodeStatus = {
   readonly removed?: readonly OutsiderStatus[];
   /** During a change: the time since this member last got a layout or copied a part of a replica. */
   readonly changeIdleMs?: number | undefined;
-  /** What the preparation of a split would take on this member. `spareBytes` is absent if the disk has no limit. */
+  /** What the preparation of a split would take on this member. */
   readonly splitNeeds?:
-    | { readonly bytes: number; readonly spareBytes?: number | undefined; readonly durationMs: number }
+    | {
+        /** The disk space for one copy of the data. */
+        readonly bytes: number;
+        /** The part of `bytes` that each new partition takes once more. */
+        readonly commonBytes: number;
+        /** Absent if the disk has no limit. */
+        readonly spareBytes?: number | undefined;
+        /** The time to copy `bytes`. */
+        readonly durationMs: number;
+      }
     | undefined;
   /** The progress of the copy, while this member prepares a split. `totalBytes` is an estimate. */
   readonly shadows?:

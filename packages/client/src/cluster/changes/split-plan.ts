@@ -1,7 +1,7 @@
 /** Describes what a split costs. The member that gets the change refuses one that must not start. Stateless. */
 import type { Layout } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { plannedCountsOf, supports } from '@kvorum/common/internal';
+import { plannedCountsOf, splitBytes, supports } from '@kvorum/common/internal';
 import type { SplitPlan } from '../cluster.ts';
 import type { NodeClients } from '../status/survey-clients.ts';
 import { surveyClients } from '../status/survey-clients.ts';
@@ -25,7 +25,13 @@ export async function planSplit(
   const to = plannedCountsOf(after)?.at(-1);
   if (to === undefined) return undefined;
   const needs = [...before.statuses].flatMap(([node, { splitNeeds }]) => (splitNeeds ? { node, ...splitNeeds } : []));
-  const disks = needs.map(({ node, bytes, spareBytes }) => ({ node, neededBytes: bytes, spareBytes }));
+  const from = after.groups.length - 1;
+  const disks = needs.map((own) => ({
+    node: own.node,
+    neededBytes: splitBytes(own, to / from),
+    spareBytes: own.spareBytes,
+  }));
+  const durationsMs = needs.map((own) => (own.durationMs * splitBytes(own, to / from)) / Math.max(1, own.bytes));
   const lists = await listClients(context);
   const clients = lists.flatMap(({ node, groups }) =>
     groups.flatMap(({ address, token, name, outdatedConnections: connections }) =>
@@ -33,10 +39,10 @@ export async function planSplit(
     ),
   );
   return {
-    from: after.groups.length - 1,
+    from,
     to,
     disks,
-    durationMs: Math.max(0, ...needs.map(({ durationMs }) => durationMs)),
+    durationMs: Math.ceil(Math.max(0, ...durationsMs)),
     refusedConnections: lists.reduce((sum, { outdatedConnections = 0 }) => sum + outdatedConnections, 0),
     refusedClients: clients,
   };

@@ -121,8 +121,13 @@ function attempts({ decided, conflict, aborted, unknown }: Unchecked<Transaction
   return { decided: number(decided), conflict: number(conflict), aborted: number(aborted), unknown: number(unknown) };
 }
 
-function splitNeeds({ bytes, spareBytes, durationMs }: Unchecked<SplitNeeds>): SplitNeeds {
-  return { bytes: number(bytes), spareBytes: optionalNumber(spareBytes), durationMs: number(durationMs) };
+function splitNeeds({ bytes, commonBytes, spareBytes, durationMs }: Unchecked<SplitNeeds>): SplitNeeds {
+  return {
+    bytes: number(bytes),
+    commonBytes: number(commonBytes),
+    spareBytes: optionalNumber(spareBytes),
+    durationMs: number(durationMs),
+  };
 }
 
 function shadows({ isReady, copiedBytes, totalBytes }: Unchecked<Shadows>): Shadows {

@@ -18,6 +18,7 @@ import {
   pluralize,
   showSize,
   SPLIT_FACTOR_MAX,
+  splitBytes,
   splitsOf,
   supports,
 } from '@kvorum/common/internal';
@@ -39,8 +40,9 @@ export interface SplitView {
 /** What a node's status says about splits. */
 export interface SplitFacts {
   readonly node: NodeId;
-  /** The disk space that the node's shadows would take. */
-  readonly neededBytes: number;
+  /** The disk space that the node's shadows would take, as in `splitBytes`. */
+  readonly bytes: number;
+  readonly commonBytes: number;
   readonly spareBytes: number;
   /** Whether one of its replicas has the marker of an unfinished restore. */
   readonly isRestoring: boolean;
@@ -62,7 +64,7 @@ export function beginSplit(
     refuseCount(layout.groups.length - 1, count) ??
     refuseNow(layout, isFull) ??
     refuseRestore(facts) ??
-    refuseShortDisks(layout, facts);
+    refuseShortDisks(layout, count, facts);
   if (refused !== undefined) return refused;
   return { layout: nextEpoch(layout, { ...without(layout, 'failure'), goal: { rebalance: true, partitions: count } }) };
 }
@@ -171,8 +173,10 @@ function refuseRestore(facts: readonly SplitFacts[]): Refused | undefined {
   return refuse('a restore is unfinished; finish or abandon it as "kvorum cluster status" says, and then split');
 }
 
-function refuseShortDisks(layout: Layout, facts: readonly SplitFacts[]): Refused | undefined {
+function refuseShortDisks(layout: Layout, count: number, facts: readonly SplitFacts[]): Refused | undefined {
+  const factor = count / (layout.groups.length - 1);
   const shortages = facts
+    .map((each) => ({ ...each, neededBytes: splitBytes(each, factor) }))
     .filter(({ node, neededBytes, spareBytes }) => neededBytes > spareBytes && hostsPartition(layout, node))
     .sort((a, b) => a.node - b.node)
     .slice(0, SHORTAGES_MAX)

@@ -110,7 +110,7 @@ export class ControlPlane {
     const member = this.#member();
     if (member === undefined) return {};
     const { layout, shadows } = member;
-    const { bytes, spareBytes, durationMs } = shadows.needs;
+    const { bytes, commonBytes, spareBytes, durationMs } = shadows.needs;
     const { report } = shadows;
     const logged = [...member.replicas.values()].map(({ cuts }) => cuts?.loggedCounts ?? []);
     const [loggedCounts] = logged.filter(({ length }) => length > 0).sort((a, b) => b.length - a.length);
@@ -123,7 +123,12 @@ export class ControlPlane {
       spares: this.#spares.waiting(layout).map(describe),
       removed: this.#spares.retired(layout).map(describe),
       changeIdleMs: this.#idle.stalledForMs(layout.epoch),
-      splitNeeds: { bytes, spareBytes: spareBytes === Infinity ? undefined : Math.floor(spareBytes), durationMs },
+      splitNeeds: {
+        bytes,
+        commonBytes,
+        spareBytes: spareBytes === Infinity ? undefined : Math.floor(spareBytes),
+        durationMs,
+      },
       shadows: report && { isReady: report.isReady, copiedBytes: report.copiedBytes, totalBytes: report.totalBytes },
       loggedCounts,
     };

@@ -29,10 +29,11 @@ export function askForSplitFacts(
 }
 
 export function splitFactsIn(node: NodeId, { splitNeeds, groups, loggedCounts }: Unchecked<NodeStatus>): SplitFacts {
-  const { bytes, spareBytes } = fieldsOf<NodeStatus['splitNeeds']>(splitNeeds);
+  const { bytes, commonBytes, spareBytes } = fieldsOf<NodeStatus['splitNeeds']>(splitNeeds);
   return {
     node,
-    neededBytes: typeof bytes === 'number' ? bytes : 0,
+    bytes: typeof bytes === 'number' ? bytes : 0,
+    commonBytes: typeof commonBytes === 'number' ? commonBytes : 0,
     spareBytes: typeof spareBytes === 'number' ? spareBytes : Infinity,
     isRestoring: Array.isArray(groups) && groups.some((group) => fieldsOf<GroupStatus>(group).restore !== undefined),
     loggedCounts: areCounts(loggedCounts) ? loggedCounts : [],

@@ -40,7 +40,7 @@ interface ShadowPorts {
 export interface ShadowHost {
   readonly settings: Settings;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  readonly flusher: Pick<Flusher, 'runBetweenFlushes'>;
+  readonly flusher: Pick<Flusher, 'runBetweenFlushes' | 'unwrittenBytes'>;
   layout(): Layout;
   /** The groups whose replica is closed and not deleted yet. */
   leftovers(): readonly GroupId[];
@@ -99,8 +99,9 @@ export class Shadows {
   /** `isSupported` says whether the storage has shadows, and all data replicas have a log and the built-in machine. */
   get needs(): SplitNeeds & { readonly isSupported: boolean } {
     const { stateStorage, logStorage } = this.#ports;
+    const { flusher, settings } = this.#host;
     const isSupported = this.#dataReplicas().every((replica) => this.#canSplit(replica));
-    return { isSupported, ...splitNeedsOf(stateStorage, logStorage.space, this.#host.settings.limits) };
+    return { isSupported, ...splitNeedsOf(stateStorage, flusher.unwrittenBytes, logStorage.space, settings.limits) };
   }
 
   /** Undefined unless the layout prepares a split, or a replica has not passed the layout's last one. */

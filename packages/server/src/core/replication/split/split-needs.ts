@@ -23,18 +23,21 @@ const SPACE_MARGIN = 1.25;
 /** The rate of the copy under a full load of puts, with three nodes on two cores. */
 const COPIED_BYTES_PER_SECOND = 16 * 1024 * 1024;
 
+/** `unwrittenBytes` is the size of the changes that the storage has yet to get. */
 export function splitNeedsOf(
   { liveBytes = 0, commonShare = 0 }: AppliedStateStorage,
+  unwrittenBytes: number,
   space: DiskSpace | undefined,
   limits: Limits,
 ): SplitNeeds {
-  const bytes = Math.ceil(SPACE_MARGIN * liveBytes);
+  const dataBytes = liveBytes + unwrittenBytes;
+  const bytes = Math.ceil(SPACE_MARGIN * dataBytes);
   const rate = Math.min(COPIED_BYTES_PER_SECOND, limits.snapshotBytesPerSecond);
   return {
     bytes,
     commonBytes: Math.ceil(commonShare * bytes),
     spareBytes: Math.max(0, bytesBeyond(RESERVES_PLANNED, space) - limits.flushBytes),
-    durationMs: Math.ceil((1000 * liveBytes) / rate),
+    durationMs: Math.ceil((1000 * dataBytes) / rate),
   };
 }
 

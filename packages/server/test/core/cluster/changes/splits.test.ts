@@ -46,7 +46,7 @@ it('cancels the split when a disk fills, and can split afterwards', () => {
 it('refuses a split at any member, if the disk of another has become short since the plan', () => {
   const cluster = filled();
   expect(cluster.request(1, INTO_FOUR, true)?.type).toBe('layout');
-  Object.assign(cluster.server(3).stateStorage, { liveBytes: 2 ** 31 });
+  Object.assign(cluster.server(3).stateStorage, { liveBytes: 0.4 * 2 ** 30, commonShare: 1 });
   Object.assign(cluster.server(3).logStorage, { space: { freeBytes: 2 ** 30, reserveBytes: 0, isLow: false } });
   const { epoch } = cluster.layout;
   const message = expect.stringMatching(/n3 needs 2 ?GiB and can spare .*; free some space/);
