@@ -111,7 +111,7 @@ export class Subscription {
   /** When the last pause ended. */
   #resumedMs = -Infinity;
   #resets = 0;
-  /** The counts of partitions in the last layout that the listener has been told of. Only a recovery can take a split back. */
+  /** The counts in the last layout that the listener has been told of. A recovery may undo a split. */
   #counts: string;
   #splits: number;
   #isClosed = false;
