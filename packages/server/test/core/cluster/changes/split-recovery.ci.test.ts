@@ -27,7 +27,10 @@ it.each([
   const { node } = cluster.server(3);
   cluster.until(() => node.group(1)?.cuts?.isWaiting === true);
   cluster.kill(1, 2);
+  // The frames in flight carry the layout, and the metadata group still applies its log.
+  cluster.run(3000);
   reveal();
+  cluster.run(1000);
   expect([node.layout?.groups.length, node.layout?.goal?.partitions]).toEqual([2, known]);
   expectThirdToRecover(cluster, counts.at(-1) ?? 0);
 });
