@@ -33,6 +33,7 @@ export function* copySteps(storage: AppliedStateStorage, division: Division, siz
   const { divided, progress, readBytes } = copy;
   const note = encodeProgress(progress);
   yield { type: 'write', records: [], shadows: { type: stored ? 'extend' : 'begin', records: divided.byHeir(), note } };
+  divided.onWritten();
   return { readBytes, writtenBytes: divided.bytes };
 }
 

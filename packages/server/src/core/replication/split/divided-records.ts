@@ -1,6 +1,7 @@
 /** Records of a parent, sorted among its heirs. Each record is held once, however many heirs get it. */
 import type { GroupId } from '@kvorum/common';
 import type { Division } from '../../state/division.ts';
+import { SegmentMemory } from '../../state/history/segment-memory.ts';
 import { fateOf } from '../../state/record-fates.ts';
 import { RecordSpan } from '../../storage/record-span.ts';
 
@@ -15,14 +16,13 @@ interface Share {
 export const TURN = { records: 2048, bytes: 1024 * 1024 };
 
 const REMOVED = -1;
-/** One growing buffer would need up to three times the size of a flush. */
-const BUFFER_BYTES = 64 * 1024;
 const nobody: readonly GroupId[] = [];
 
 export class DividedRecords {
   /** The size of the records of all heirs together. */
   bytes = 0;
   readonly #division: Division;
+  readonly #memory = new SegmentMemory();
   readonly #buffers: Uint8Array[] = [];
   /** The bytes in use of the last buffer. */
   #used = 0;
@@ -54,12 +54,16 @@ export class DividedRecords {
     );
   }
 
+  /** Frees the memory of the records, once their commit has ended. */
+  onWritten(): void {
+    this.#memory.startFlush()();
+  }
+
   /** Copies the bytes into the last buffer or a new one, and returns their offset. */
   #append(bytes: Uint8Array): number {
     let buffer = this.#buffers.at(-1);
     if (buffer === undefined || this.#used + bytes.length > buffer.length) {
-      // A multiple of the record's size leaves no gap if the next records are like it.
-      buffer = new Uint8Array(Math.ceil(BUFFER_BYTES / bytes.length) * bytes.length);
+      buffer = this.#memory.take(bytes.length);
       this.#buffers.push(buffer);
       this.#used = 0;
     }

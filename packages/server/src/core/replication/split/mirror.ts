@@ -26,7 +26,7 @@ export interface MirrorHost {
 
 /** The records for the shadows, and the progress that includes them. */
 interface Mirrored {
-  readonly records: ReadonlyMap<GroupId, Iterable<RecordSpan>>;
+  readonly divided: DividedRecords;
   readonly progress: Progress;
 }
 
@@ -42,10 +42,11 @@ const nextTurn: FlushStep = { type: 'read', read: () => undefined };
 
 /** The parent must have shadows, which must be complete for a cut. */
 export function mirrored(flush: Flush, host: MirrorHost): MirroredFlush {
+  let last: Mirrored | undefined;
   let change: ShadowChange | undefined;
   function* steps(): FlushSteps {
     if (flush.steps !== undefined) yield* withMirroredWrites(flush.steps, host);
-    const last = yield* divide(flush.records, host);
+    last = yield* divide(flush.records, host);
     change = isCutFlush(flush) ? promotion(flush, last, host) : extension(last);
   }
   return {
@@ -54,16 +55,24 @@ export function mirrored(flush: Flush, host: MirrorHost): MirroredFlush {
     // The cut discards the parent's old state.
     records: isCutFlush(flush) ? [] : flush.records,
     shadows: () => change,
-    flushed: flush.flushed,
+    flushed: () => {
+      last?.divided.onWritten();
+      flush.flushed();
+    },
   };
 }
 
 function* withMirroredWrites(steps: FlushSteps, host: MirrorHost): FlushSteps {
   for (let next = steps.next(); next.done !== true;) {
     const step = next.value;
-    const own = step.type === 'write' ? { ...step, shadows: extension(yield* divide(step.records, host)) } : step;
-    next = steps.next(yield own);
+    next = steps.next(step.type === 'write' ? yield* mirroredWrite(step.records, host) : yield step);
   }
+}
+
+function* mirroredWrite(records: Iterable<RecordSpan>, host: MirrorHost): FlushSteps<undefined> {
+  const own = yield* divide(records, host);
+  yield { type: 'write', records, shadows: extension(own) };
+  own.divided.onWritten();
 }
 
 function* divide(records: Iterable<RecordSpan>, { storage, division }: MirrorHost): FlushSteps<Mirrored> {
@@ -86,7 +95,7 @@ function* divide(records: Iterable<RecordSpan>, { storage, division }: MirrorHos
     turn = { records: 0, bytes: 0, tallied: [] };
   }
   yield* count(turn.tallied, progress);
-  return { records: divided.byHeir(), progress };
+  return { divided, progress };
 }
 
 /** Updates the tallies. A write may replace a record, and a tombstone may find none, so this asks the parent. */
@@ -103,14 +112,14 @@ function* count(tallied: readonly Tallied[], progress: Progress): FlushSteps {
   }
 }
 
-function extension({ records, progress }: Mirrored): ShadowChange {
-  return { type: 'extend', records, note: encodeProgress(progress) };
+function extension({ divided, progress }: Mirrored): ShadowChange {
+  return { type: 'extend', records: divided.byHeir(), note: encodeProgress(progress) };
 }
 
-function promotion({ cut }: CutFlush, { records, progress }: Mirrored, host: MirrorHost): ShadowChange {
+function promotion({ cut }: CutFlush, { divided, progress }: Mirrored, host: MirrorHost): ShadowChange {
   const { division } = host;
   const completed = new Map<GroupId, Iterable<RecordSpan>>();
-  for (const [group, own] of records) {
+  for (const [group, own] of divided.byHeir()) {
     if (group !== division.parent && host.has(group)) continue;
     const tallies = progress.tallies.get(group) ?? new Map<string, number>();
     completed.set(group, overlaid(own, cut.recordsOf({ group, division, tallies })));
