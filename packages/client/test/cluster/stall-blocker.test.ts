@@ -61,7 +61,11 @@ it('always explains a stalled change', () => {
   expect(blocker(moving('copying'))).toMatch(/group 1 waits for n4 to catch up/);
   expect(blocker(moving('cancelled'))).toMatch(/group 1 waits for n1, n2, n3/);
   expect(blocker(moving('planned'))).toMatch(/no move starts/);
-  expect(blocker(moving(undefined))).toMatch(/too few nodes/);
+  expect(blocker({ ...start, goal: { rebalance: true, replication: 5 } })).toMatch(/too few nodes/);
+});
+
+it('does not ask for more nodes when a rebalance has nothing to move', () => {
+  expect(blocker(moving(undefined), { 4: null })).toMatch(/the leader of group 0 has not planned the next step/);
 });
 
 it('ignores the idle time of nodes that lack the latest layout', () => {

@@ -69,9 +69,14 @@ function generalCause({ layout }: Survey, [group]: readonly GroupLayout[]): stri
     return `group ${group.id} waits for ${awaited} to catch up; see the server logs there, ${CANCEL}`;
   }
   const targets = [...new Set(layout.groups.flatMap(({ move }) => move?.members ?? []))];
-  return targets.length > 0
-    ? `no move starts, because one of ${nodeNames(targets)} was down or short of disk space lately; wait, ${CANCEL}`
-    : `too few nodes are up and have disk space; add a node, ${CANCEL}`;
+  if (targets.length > 0)
+    return `no move starts, because one of ${nodeNames(targets)} was down or short of disk space lately; wait, ${CANCEL}`;
+  // A rebalance, such as the one after a split, ends with whichever nodes are up.
+  const needsNodes =
+    layout.goal?.replication !== undefined || layout.nodes.some(({ leaving }) => leaving !== undefined);
+  return needsNodes
+    ? `too few nodes are up and have disk space; add a node, ${CANCEL}`
+    : `the leader of group ${METADATA_GROUP} has not planned the next step yet; see its server log and its CPU load`;
 }
 
 function replicaOf({ statuses }: Survey, node: NodeId, id: GroupId): GroupStatus | undefined {
