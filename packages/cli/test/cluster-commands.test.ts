@@ -73,6 +73,32 @@ describe('a split', () => {
     );
     expect(streams.err).toContain('preparing a split into 4 partitions, 1 MiB of 1 GiB copied');
   });
+
+  it('warns that a node which is down needs disk space later', async () => {
+    const { streams, planned, run } = await setUp();
+    const split = { from: 1, to: 4, disks: [], durationMs: 0, refusedConnections: 0, refusedClients: [] };
+    planned.mockResolvedValue({ ...plan, nodes: plan.nodes.map((node) => ({ ...node, down: true })), split });
+    await run((context) => runChange(context, { type: 'partitions', count: 4 }, { dryRun: true }));
+    expect(streams.out).toMatch(/is not checked \(n4\).*cluster rebalance/s);
+  });
+
+  it.each([
+    ['is still in preparation', 1, 0, /the partitions are as before/],
+    ['has ended since the plan', 4, 3, /had already ended, so the cluster has 4 partitions/],
+  ])('is reported truthfully by a cancellation if it %s', async (_, count, status, message) => {
+    const { client, streams, change, run } = await setUp();
+    const groupsFor = (partitions: number) =>
+      Array.from({ length: 1 + partitions }, (__, id) => ({ ...layout.groups[0], id }));
+    const preparing = { ...layout, groups: groupsFor(1), goal: { rebalance: true, partitions: 4 } };
+    const known = vi.spyOn(client, 'layout', 'get').mockReturnValue(preparing);
+    change.mockImplementation(() => {
+      known.mockReturnValue({ ...layout, groups: groupsFor(count) });
+      return Promise.resolve(plan);
+    });
+    expect(await run((context) => runChange(context, { type: 'cancel' }, { yes: true }))).toBe(status);
+    expect(streams.out).toContain('Plan: stop the split into 4 partitions');
+    expect(streams.out + streams.err).toMatch(message);
+  });
 });
 
 describe('a change', () => {

@@ -4,7 +4,7 @@
  * Invariants: nothing changes without confirmation; with --json, standard output gets exactly one object.
  */
 import type { ChangeOptions, ChangePlan, ChangeProgress, ChangeRequest, Client } from '@kvorum/client';
-import { nodeName } from '@kvorum/common';
+import { KvorumError, nodeName } from '@kvorum/common';
 import { pluralize } from '@kvorum/common/internal';
 import type { Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
@@ -37,11 +37,12 @@ export async function runChange(
   const plan = await client.cluster.plan(request, { signal });
   const json = { command, dryRun, ...plan };
   const isMoving = plan.moves.length > 0 || plan.nodes.some(({ action }) => action === 'remove');
-  const isSplitting = client.layout?.goal?.partitions !== undefined;
+  const plannedCount = client.layout?.goal?.partitions;
+  const isSplitting = plannedCount !== undefined;
   const hasWork = plan.changed || ((isMoving || isSplitting) && request.type !== 'leaders');
   if (!hasWork) return { json, lines: [`Nothing to do: ${nothingToDo(request, plan)}.`] };
 
-  showPlan(context, planLines(request, plan), plan.changed && !yes && !dryRun);
+  showPlan(context, planLines(request, plan, plannedCount), plan.changed && !yes && !dryRun);
   if (dryRun) return { json, lines: [DRY_RUN] };
   if (!plan.changed) context.output.notice('Nothing new to start; waiting for the change in progress.');
   else if (!yes) await confirmChange(context);
@@ -56,13 +57,27 @@ export async function runChange(
   const rest = request.type === 'cancel' ? afterCancel(client, blockedBy) : '';
   const outcome =
     request.type === 'cancel' && isSplitting
-      ? ok(context.output, SPLIT_CANCELLED)
+      ? splitCancelled(context, plannedCount)
       : summary(context, request, accepted);
   return {
     json: { command, dryRun, ...accepted, blockedBy },
     lines: [outcome + rest],
     hasWritten: true,
   };
+}
+
+/** Throws if the split has ended since the plan was made, for example while the operator read it. */
+function splitCancelled({ client, output }: ClusterCommandContext, plannedCount: number): string {
+  const count = partitionsOf(client);
+  if (count < plannedCount) return ok(output, SPLIT_CANCELLED);
+  throw new KvorumError(
+    'cancelled',
+    `the split had already ended, so the cluster has ${count} partitions; run "kvorum cluster rebalance" to finish spreading them over the nodes`,
+  );
+}
+
+function partitionsOf({ layout }: Client): number {
+  return (layout?.groups.length ?? 1) - 1;
 }
 
 function afterCancel({ layout }: Client, blockedBy: string | undefined): string {
@@ -158,7 +173,7 @@ function summary(context: ClusterCommandContext, request: ChangeRequest, { nodes
     drain: `removed ${named('remove') || 'the nodes'}; a removed node can be stopped`,
     rebalance: balanced(nodes),
     replication: `the replication factor is ${context.client.layout?.groups[0]?.members.length}`,
-    partitions: `the cluster has ${pluralize((context.client.layout?.groups.length ?? 1) - 1, 'partition')}`,
+    partitions: `the cluster has ${pluralize(partitionsOf(context.client), 'partition')}`,
     leaders: `the leaders are set to ${request.type === 'leaders' ? leadersWords(request) : ''}`,
     cancel: 'the change is cancelled; completed moves stay',
   };

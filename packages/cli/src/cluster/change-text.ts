@@ -19,7 +19,11 @@ import { splitPlanLines, splitProgressText } from './split-text.ts';
 /** A longer list of moves is cut off; --json has all of them. */
 const MOVES_SHOWN_MAX = 40;
 
-export function planLines(request: ChangeRequest, { nodes, moves, split, majorityHosts }: ChangePlan): string[] {
+/** `plannedCount` is the number of partitions that a split in progress aims at. */
+export function planLines(request: ChangeRequest, plan: ChangePlan, plannedCount?: number): string[] {
+  const { nodes, moves, split, majorityHosts } = plan;
+  if (request.type === 'cancel' && plannedCount !== undefined)
+    return [`Plan: stop the split into ${plannedCount} partitions, and discard what the nodes have copied`, ''];
   if (split !== undefined) return splitPlanLines(split, nodes);
   const shift = ({ before, after }: NodePlan['replicas']): string =>
     before === after ? String(before) : `${before} -> ${after}`;

@@ -3,7 +3,7 @@
  */
 import type { NodePlan, SplitPlan, SplitProgress } from '@kvorum/client';
 import { nodeName } from '@kvorum/common';
-import { pluralize, showSize } from '@kvorum/common/internal';
+import { nodeNames, pluralize, showSize } from '@kvorum/common/internal';
 import { alignColumns } from '../text/table.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 
@@ -22,7 +22,18 @@ export function splitPlanLines(split: SplitPlan, nodes: readonly NodePlan[]): st
     '',
     'Warning: partitions never merge. More transactions will span partitions, which makes them slower.',
     '',
+    ...downLines(nodes),
     ...refusedLines(split),
+    '',
+  ];
+}
+
+function downLines(nodes: readonly NodePlan[]): string[] {
+  const down = nodes.filter((node) => node.down).map(({ id }) => id);
+  if (down.length === 0) return [];
+  return [
+    `Warning: the disk space of a node that is down is not checked (${nodeNames(down)}). Such a node makes its copy when it returns,`,
+    'and needs as much free space as it has data. Run "kvorum cluster rebalance" then, to give it its share of the new partitions.',
     '',
   ];
 }
