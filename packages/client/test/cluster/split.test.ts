@@ -60,6 +60,20 @@ describe('the progress', () => {
     expect((await cluster.api.progress()).split).toEqual({ stage: 'cutting', to: 2, serving: 1 });
   });
 
+  it.each([
+    ['no group while one node still starts partitions', 100, undefined],
+    [
+      'a group once no node has started a partition for a while',
+      9000,
+      expect.stringMatching(/^group 2 does not serve/),
+    ],
+  ])('blames %s', async (_, idleMs, blockedBy) => {
+    const cluster = new ScriptedCluster(committed);
+    cluster.reportOf = (_node, group) => (group === 1 ? { splits: 1 } : { leading: false });
+    cluster.fieldsOf = (node) => ({ changeIdleMs: node === 1 ? idleMs : 9000 });
+    expect((await cluster.api.progress()).blockedBy).toEqual(blockedBy);
+  });
+
   it('ends with the reason when healing cancels the split, although the healing goes on', async () => {
     const cluster = accepting();
     const healing = { ...start, epoch: 3, goal: { rebalance: false }, failure: 'the split was cancelled' };

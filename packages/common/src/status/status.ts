@@ -75,7 +75,7 @@ export type NodeStatus = {
   readonly spares?: readonly OutsiderStatus[];
   /** The removed nodes that this member knows to be still running, other than spares. */
   readonly removed?: readonly OutsiderStatus[];
-  /** During a change: the time since this member last got a layout or copied a part of a replica. */
+  /** During a change: the time since this member last got a layout, or advanced a copy or a split. */
   readonly changeIdleMs?: number | undefined;
   /** What the preparation of a split would take on this member. */
   readonly splitNeeds?:

@@ -22,13 +22,12 @@ export function describeSplit(survey: Survey): SplitProgress | undefined {
 /** Explains a split that waits although every group has a quorum. */
 export function splitBlocker(survey: Survey, { stage }: SplitProgress): string | undefined {
   const { layout, statuses } = survey;
-  const stalled = [...statuses.values()].filter(
-    ({ epoch, changeIdleMs = 0 }) => epoch === layout.epoch && changeIdleMs >= STALLED_MS,
-  );
+  const informed = [...statuses.values()].filter(({ epoch }) => epoch === layout.epoch);
+  const stalled = informed.filter(({ changeIdleMs = 0 }) => changeIdleMs >= STALLED_MS);
   if (stage === 'cutting') {
     const [group] = unledGroups(survey);
-    if (group === undefined || stalled.length === 0) return undefined;
-    return `group ${group} has not started since the split; see the server logs of its members`;
+    if (group === undefined || stalled.length === 0 || stalled.length < informed.length) return undefined;
+    return `group ${group} does not serve yet; see the server logs of its members`;
   }
   const isRestoring = [...statuses.values()].some(({ groups }) => groups.some(({ restore }) => restore !== undefined));
   if (isRestoring) return 'a restore is unfinished; finish or abandon it, or cancel the change';
