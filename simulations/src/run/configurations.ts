@@ -84,7 +84,7 @@ export class Configurations implements WorldWatcher {
   }
 }
 
-function votes(node: Node, group: number): boolean {
+export function votes(node: Node, group: number): boolean {
   const replicas = node.report().groups;
   return replicas.some((replica) => replica.group === group && replica.voting && replica.learner !== true);
 }

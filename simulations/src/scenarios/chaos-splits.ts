@@ -1,4 +1,5 @@
 /** The chaos scenarios with two splits. Faults meet each step of a split, and the operator cancels some. */
+import { ChildVoters } from '../run/child-voters.ts';
 import type { Scenario } from '../run/run.ts';
 import { LevelLoad } from '../workload/level-load.ts';
 import { elastic } from './changes.ts';
@@ -98,7 +99,10 @@ const learners: Scenario = {
   partitions: 1,
   seconds: 3,
   unsuited,
-  run: (run) => loseAndLearn(run, new Splits(run)),
+  run(run) {
+    run.world.watch(new ChildVoters(run));
+    loseAndLearn(run, new Splits(run));
+  },
 };
 
 export const chaosSplits: readonly Scenario[] = [keys, coordination, transactions, changes, quotas, learners];

@@ -122,8 +122,10 @@ export function loseAndLearn(run: Run, splits?: Splits): void {
     const heardMs = 2 * run.longestRoundMs;
     const hasWritten = world.runUntil(() => disk.commitCount > copied, heardMs);
     world.runFor(heardMs + random.int(0, 800));
-    if (hasWritten && random.chance(0.5)) nemesis.putBack(victim, copy);
-    else nemesis.repair(victim);
+    const isPutBack = hasWritten && random.chance(0.5);
+    if (isPutBack) nemesis.putBack(victim, copy);
+    // A repaired copy makes its node a learner at once, under a layout that may lack the last split.
+    if (!isPutBack || (splits !== undefined && random.chance(0.5))) nemesis.repair(victim);
     if (isAlone) nemesis.crash(leader);
     world.runFor(SILENCE_MS);
     world.start(victim);

@@ -1,11 +1,13 @@
-/** Splits that a node misses, and splits that end before their commit. */
+/** Splits that a node misses, splits that later members replay, and splits that end before their commit. */
 import type { Layout } from '@kvorum/common';
 import { plannedCountsOf } from '@kvorum/common/internal';
+import { ChildVoters } from '../run/child-voters.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import type { ProcessId } from '../world/network.ts';
 import type { ReadFault } from '../world/slow-reads.ts';
-import { awaitLayout, awaitSettled, begin, complete, DEAD_AFTER_MS, elastic } from './changes.ts';
+import { add, awaitLayout, awaitSettled, begin, complete, DEAD_AFTER_MS, drain, elastic } from './changes.ts';
 import { BURST_OPERATIONS, shrunkLimits, SILENCE_MS } from './chaos.ts';
+import { hasLearnt, LEARNT_MS_MAX } from './crashes.ts';
 import { Splits } from './splits.ts';
 
 const LOAD = { keys: 12, pauseMs: [0, 200] } as const;
@@ -24,6 +26,7 @@ const missedSplits: Scenario = {
   run(run) {
     const { world, random, nemesis } = run;
     const splits = new Splits(run);
+    world.watch(new ChildVoters(run));
     run.form();
     run.startLoad(LOAD);
     world.runFor(run.durationMs);
@@ -33,6 +36,8 @@ const missedSplits: Scenario = {
     world.runFor(SILENCE_MS);
     splits.complete();
     world.runFor(random.int(0, 1000));
+    // Two of a child's three replicas may then be empty.
+    if (random.chance(0.4)) nemesis.repair(other);
     nemesis.heal();
     for (let crashes = random.int(0, 2); crashes > 0; crashes -= 1) {
       world.runFor(random.int(0, 400));
@@ -40,10 +45,41 @@ const missedSplits: Scenario = {
       world.start(away);
     }
     run.requireWithin(HEALTHY_MS_MAX, () => hasEveryGroup(run, away), 'no progress of the node that was away');
+    run.requireWithin(LEARNT_MS_MAX, () => hasLearnt(run, other), 'no progress of the learner');
     nemesis.crash(other);
     run.requireProgress(HEALTHY_MS_MAX, 'with the node that was away');
     run.load.burst(BURST_OPERATIONS);
     run.heal();
+    run.finish({ okShareMin: 0.1, okRateMin: 0.35 });
+  },
+};
+
+const replayedSplits: Scenario = {
+  ...elastic,
+  name: 'replayed-splits',
+  summary: 'nodes join after two splits and replay the cuts, some of them while they already host the children',
+  nodes: 3,
+  spares: 2,
+  partitions: 1,
+  seconds: 1,
+  run(run) {
+    const { world, random, nemesis, roster } = run;
+    const splits = new Splits(run);
+    run.form();
+    run.startLoad(LOAD);
+    splits.complete();
+    const founders = random.shuffle(roster.members);
+    const spares = world.processes.filter((process) => !founders.includes(process));
+    run.load.burst(BURST_OPERATIONS);
+    world.runFor(run.durationMs);
+    complete(run, add(run, spares));
+    run.load.burst(BURST_OPERATIONS);
+    begin(run, drain(run, founders.slice(1)));
+    world.runFor(random.int(0, 500));
+    if (random.chance(0.5)) nemesis.crash(random.pick(spares));
+    run.heal();
+    awaitSettled(run);
+    run.load.burst(BURST_OPERATIONS);
     run.finish({ okShareMin: 0.1, okRateMin: 0.35 });
   },
 };
@@ -103,4 +139,4 @@ function hasEveryGroup({ world }: Run, process: ProcessId): boolean {
   return node?.healthy === true && node.report().groups.length === world.partitions + 1;
 }
 
-export const disturbedSplits: readonly Scenario[] = [missedSplits, endedSplits];
+export const disturbedSplits: readonly Scenario[] = [missedSplits, replayedSplits, endedSplits];

@@ -24,12 +24,13 @@ const STEP_MS_MAX = 2000;
 const SWEEP_MS_MAX = 15_000;
 /** A late duplicate of a request to cancel, or healing, may end a split in a healthy cluster too. */
 const CANCELS_MAX = 3;
+const RESETS = 4;
 const CRASH_POINTS = ['shadow commit', 'cut commit'].flatMap((commit) =>
   ['asked', 'written', 'reported'].map((moment) => `${commit}: ${moment}`),
 );
 
 /** The steps that are visible from outside, in their order. */
-const STEPS = ['plan', 'commit', 'cut', 'start', 'finish'] as const;
+export const STEPS = ['plan', 'commit', 'cut', 'start', 'finish'] as const;
 type Step = (typeof STEPS)[number];
 
 export class Splits {
@@ -130,25 +131,39 @@ export class Splits {
     });
   }
 
-  /** Cuts the clients off while their operations are in flight, so that they repeat them after the cut. */
+  /**
+   * Lets the clients' writes run but loses the replies, so that the clients repeat the writes after the cut. If a
+   * parent then loses its leader, they learn the new layout before they get an answer.
+   */
   #loseReplies(count: number): void {
     const { world, nemesis } = this.#run;
-    world.runFor(this.#random.int(1, 4));
-    nemesis.cutClients(world.clients.processes, () => false);
+    for (const client of world.clients.processes)
+      for (const process of world.processes) world.network.slowDown(process, client, 1000 * STEP_MS_MAX);
     world.runUntil(() => hasReached(this.#run, 'start', count), STEP_MS_MAX);
     world.network.healAll();
+    const leader = this.#random.chance(0.7) ? this.#leaderOf(1) : undefined;
+    if (leader !== undefined) nemesis.crash(leader);
+    // The first reset drops the delayed replies, and makes a client ask for the layout. The next ones make it retry.
+    for (let resets = 0; resets < RESETS; resets += 1) {
+      for (const process of world.processes) world.network.breakConnections(process);
+      world.runFor(this.#random.int(20, 120));
+    }
+    if (leader !== undefined) world.start(leader);
   }
 
   #leaderOrMember(): ProcessId {
     const { world, roster } = this.#run;
-    const group = this.#random.int(0, world.partitions);
-    const leader = world.up.find((process) => world.node(process)?.group(group)?.serves === true);
-    return leader ?? this.#random.pick(roster.members);
+    return this.#leaderOf(this.#random.int(0, world.partitions)) ?? this.#random.pick(roster.members);
+  }
+
+  #leaderOf(group: number): ProcessId | undefined {
+    const { world } = this.#run;
+    return world.up.find((process) => world.node(process)?.group(group)?.serves === true);
   }
 }
 
 /** Whether the split to `count` partitions has reached the step in any group, or has passed it. */
-function hasReached({ world, roster: { layout } }: Run, step: Step, count: number): boolean {
+export function hasReached({ world, roster: { layout } }: Run, step: Step, count: number): boolean {
   if (layout.groups.length - 1 < count) return step === 'plan' && plannedCountsOf(layout) !== undefined;
   const anyChild = (holds: (process: ProcessId, child: number) => boolean): boolean =>
     world.processes.some((process) => childrenOf(layout).some((child) => holds(process, child)));

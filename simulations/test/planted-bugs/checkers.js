@@ -19,6 +19,7 @@ const checkers = [
   [/^(a|the) \w+ read of|^no order of all writes/, 'consistency levels'],
   [/^watch of /, 'watch events'],
   [/^division:/, 'division at a cut'],
+  [/^early vote:/, 'votes in children'],
   [/^sweep:/, 'scans across splits'],
   [/^the quota/, 'quotas'],
   [/^history of /, 'history reads'],

@@ -79,14 +79,10 @@ export const splitBugs = [
     ],
   },
   {
+    ...split,
     name: 'children-in-configuration-0',
-    area: 'splits',
-    breaks: 'safety',
     wrong: 'Children start in configuration 0, so a replica that was opened empty votes.',
-    test: {
-      file: 'packages/server/test/core/replication/split/missed-splits.ci.test.ts',
-      title: 'opens the children empty, and fetches them',
-    },
+    scenario: 'missed-splits',
     edits: [
       { at: 'GroupState.#recordsAtCut', find: 'number: 1', replace: 'number: 0' },
       { at: 'commitSplit', find: 'configuration: 1', replace: 'configuration: 0' },
@@ -115,12 +111,18 @@ export const splitBugs = [
     ],
   },
   {
+    ...split,
     name: 'unanswered-write-rerouted',
-    area: 'splits',
-    breaks: 'safety',
     wrong: 'After a split, the client sends a write that may have run to its new group, in a new session.',
-    test: { file: 'packages/client/test/splits.ci.test.ts', title: 'runs once if its reply is lost before the split' },
-    edits: [{ at: 'ClientCore', find: 'isOutdated && !mayBeApplied(task)', replace: 'isOutdated' }],
+    edits: [
+      { at: 'ClientCore', find: 'isOutdated && !mayBeApplied(task)', replace: 'isOutdated' },
+      // Otherwise the client fails the write, as it does whenever a write that may have run loses its session.
+      {
+        at: 'Tasks.restart',
+        find: 'task.place = undefined;',
+        replace: 'task.place = undefined; task.maybeApplied = false;',
+      },
+    ],
   },
   {
     ...split,
@@ -130,25 +132,17 @@ export const splitBugs = [
     edits: [{ at: 'ClientCore.#admit', find: 'call.address?.splits ?? splitsOf(layout)', replace: 'splitsOf(layout)' }],
   },
   {
+    ...split,
     name: 'cut-overwrites-child',
-    area: 'splits',
-    breaks: 'safety',
     wrong: 'The cut replaces the state of a child that the node has already.',
-    test: {
-      file: 'packages/server/test/core/replication/split/shadows.test.ts',
-      title: 'leaves a child alone that the node has',
-    },
+    scenario: 'replayed-splits',
     edits: [{ at: 'promotion', find: 'host.has(group)', replace: 'false' }],
   },
   {
+    ...split,
     name: 'learner-votes-in-child',
-    area: 'splits',
-    breaks: 'safety',
     wrong: 'A node that has lost its data votes in the children of a split that its layout lacked.',
-    test: {
-      file: 'packages/server/test/core/replication/split/missed-splits.ci.test.ts',
-      title: 'is a learner in the children of a split that its layout lacks',
-    },
+    scenario: 'chaos-splits-learners',
     edits: [{ at: 'learningUnder', find: 'children.length === 0', replace: 'true' }],
   },
 ];
