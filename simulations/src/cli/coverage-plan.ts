@@ -244,6 +244,7 @@ export const COVERAGE_PLAN: readonly Stage[] = [
     missing: ({ counts }) =>
       uncounted(counts, ['splits cancelled', 'splits ended by a full disk', 'splits ended by healing']),
   },
+  { scenarios: ['replayed-splits', 'recover-split'], seeds: 3 },
   { scenarios: ['host-loss'], seeds: 2 },
   // With its 100 nodes, one run takes a minute.
   { scenarios: ['zone-loss'], seeds: 1, repeatPercent: 0, overrides: { nodes: 12 } },

@@ -2,13 +2,14 @@
  * Unsafe recovery from the permanent loss of a majority. Linearizability ends at a recovery, so the checked load starts
  * after it.
  */
-import type { ClusterChange, GroupLayout } from '@kvorum/common';
+import type { ClusterChange, GroupLayout, Layout } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, groupOfKey, METADATA_GROUP } from '@kvorum/common';
 import type { KeyOperation, OperationResult } from '@kvorum/client/core';
 import type { Run, Scenario } from '../run/run.ts';
 import type { SimulatedClient } from '../world/clients.ts';
 import type { ProcessId } from '../world/network.ts';
-import { awaitSettled, begin, complete, DEAD_AFTER_MS, elastic, expectBalanced } from './changes.ts';
+import { add, awaitSettled, begin, complete, DEAD_AFTER_MS, elastic, expectBalanced } from './changes.ts';
+import { hasReached, STEPS } from './splits.ts';
 
 const KEYS = 24;
 const TIMEOUT_MS = 5000;
@@ -44,14 +45,7 @@ function recoveryOf(name: string, what: string, choose: (run: Run) => GroupLayou
       for (const process of lost) world.bringBack(process);
       world.runFor(DEAD_AFTER_MS);
 
-      const recovered = roster.layout.groups.filter(({ recovery }) => recovery !== undefined).map(({ id }) => id);
-      for (const [place, version] of putAll(run, client, 'later').entries()) {
-        const kept = ask(run, client, { type: 'get', key: keyOf('kept', place) });
-        const value = kept.type === 'value' && kept.found && decodeUtf8(kept.found.value);
-        run.expect(value === 'kept', `violation: a key that the survivor had is now ${value}`);
-        const isReused = recovered.includes(groupOfKey(roster.layout, keyOf('later', place))) && version <= latest;
-        run.expect(!isReused, `violation: version ${version} follows version ${latest}`);
-      }
+      expectRecovered(run, client, latest);
       run.startLoad({ pauseMs: [0, 100] });
       complete(run, { type: 'rebalance' });
       expectBalanced(run, 3);
@@ -60,6 +54,47 @@ function recoveryOf(name: string, what: string, choose: (run: Run) => GroupLayou
     },
   };
 }
+
+const recoverSplit: Scenario = {
+  ...elastic,
+  name: 'recover-split',
+  summary: 'two of three nodes are lost at some step of a split; the survivor keeps every key, and the split is made',
+  nodes: 3,
+  spares: 2,
+  seconds: 1,
+  shape: (random) => ({ nodes: 3, spares: 2, replication: 3, partitions: random.pick([1, 2]) }),
+  run(run) {
+    const { world, nemesis, random, roster } = run;
+    run.form();
+    const [survivor = 0, ...lost] = random.shuffle(roster.members);
+    const spares = world.processes.filter((process) => roster.isOutside(process));
+    const latest = Math.max(...putAll(run, world.client(), 'kept'));
+    world.runFor(1000);
+    const split = { type: 'partitions', count: world.partitions * random.pick([2, 3]) } as const;
+    begin(run, split);
+    const step = random.pick(STEPS);
+    run.requireWithin(TIMEOUT_MS, () => hasReached(run, step, split.count), `no progress towards the split's ${step}`);
+    // The survivor may miss the next steps.
+    for (const process of lost) nemesis.cut(survivor, process);
+    world.runFor(random.pick([0, random.int(0, 500)]));
+    nemesis.lose(...lost);
+    world.runFor(random.int(1000, 2000));
+    nemesis.heal();
+    begin(run, planRecovery(run, lost, world.node(survivor)?.layout));
+    world.runFor(random.int(0, 500));
+    if (random.chance(0.5)) nemesis.crashAll(random.int(0, 300));
+    awaitSettled(run);
+    complete(run, add(run, spares));
+    complete(run, { type: 'replication', factor: 3 });
+    complete(run, split);
+
+    expectRecovered(run, world.client(), latest);
+    run.startLoad({ pauseMs: [0, 100] });
+    world.runFor(run.durationMs);
+    run.heal();
+    run.finish({ okShareMin: 0.5 });
+  },
+};
 
 export const recoveries: readonly Scenario[] = [
   recoveryOf(
@@ -72,17 +107,35 @@ export const recoveries: readonly Scenario[] = [
     const shared = ({ members }: GroupLayout): number => members.filter((id) => metadata.members.includes(id)).length;
     return others.reduce((a, b) => (shared(b) < shared(a) ? b : a));
   }),
+  recoverSplit,
 ];
 
+/** Expects that the keys which the survivor had are there, and that recovered groups issue versions above `latest`. */
+function expectRecovered(run: Run, client: SimulatedClient, latest: number): void {
+  const { roster } = run;
+  const recovered = roster.layout.groups.filter(({ recovery }) => recovery !== undefined).map(({ id }) => id);
+  for (const [place, version] of putAll(run, client, 'later').entries()) {
+    const kept = ask(run, client, { type: 'get', key: keyOf('kept', place) });
+    const value = kept.type === 'value' && kept.found && decodeUtf8(kept.found.value);
+    run.expect(value === 'kept', `violation: a key that the survivor had is now ${value}`);
+    const isReused = recovered.includes(groupOfKey(roster.layout, keyOf('later', place))) && version <= latest;
+    run.expect(!isReused, `violation: version ${version} follows version ${latest}`);
+  }
+}
+
 /** With two nodes lost, a group of three that has lost its quorum has exactly one survivor. */
-function planRecovery({ world, roster }: Run, processes: readonly ProcessId[]): ClusterChange {
+function planRecovery(
+  { world, roster }: Run,
+  processes: readonly ProcessId[],
+  layout: Layout = roster.layout,
+): ClusterChange {
   const lost = processes.map((process) => roster.idOf(process));
   const replicas = world.up.flatMap((process) => world.node(process)?.status()['groups'] as { revision: number }[]);
-  const groups = roster.layout.groups
+  const groups = layout.groups
     .map(({ id, members }) => ({ group: id, members: members.filter((member) => !lost.includes(member)) }))
     .filter(({ members }) => members.length === 1);
   const revision = Math.max(...replicas.map((replica) => replica.revision));
-  return { type: 'recover', epoch: roster.layout.epoch, lost, revision, groups };
+  return { type: 'recover', epoch: layout.epoch, lost, revision, groups };
 }
 
 function keyOf(name: string, place: number): Uint8Array {
