@@ -16,8 +16,19 @@ import { print, runStep, summaryOf } from './step.ts';
  * get it: V8 rejects a code cache made with other flags.
  */
 const LARGE_YOUNG_GENERATION = { NODE_OPTIONS: `--max-semi-space-size=64 ${process.env['NODE_OPTIONS'] ?? ''}` };
-const SCENARIOS =
-  'chaos-3,chaos-5,chaos-limits,chaos-quotas,chaos-coordination,chaos-transactions,downtime,aimed-3,power-3';
+const SCENARIOS = [
+  'chaos-3',
+  'chaos-5',
+  'chaos-limits',
+  'chaos-quotas',
+  'chaos-coordination',
+  'chaos-transactions',
+  'chaos-splits',
+  'recover-split',
+  'downtime',
+  'aimed-3',
+  'power-3',
+].join();
 
 /** The steps that start real servers, which have timeouts. */
 const WITH_SERVERS: readonly Step[] = [
