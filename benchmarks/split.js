@@ -112,12 +112,14 @@ function diskBytesOf(cluster) {
 
 /** The size of the largest data directory once it has stopped changing. */
 async function settledBytesOf(cluster) {
-  for (;;) {
-    const before = diskBytesOf(cluster);
-    await delay(SETTLE_MS);
-    const after = diskBytesOf(cluster);
-    if (Math.abs(after - before) < before / 100) return after;
+  let settledBytes = diskBytesOf(cluster);
+  for (let steadyMs = 0; steadyMs < SETTLE_MS;) {
+    await delay(DISK_SAMPLE_MS);
+    const bytes = diskBytesOf(cluster);
+    if (Math.abs(bytes - settledBytes) < settledBytes / 1000) steadyMs += DISK_SAMPLE_MS;
+    else [settledBytes, steadyMs] = [bytes, 0];
   }
+  return settledBytes;
 }
 
 function report(line) {
@@ -153,7 +155,10 @@ function printTable(results) {
   print('Duration of the preparation, of the split (s)', (run) => [run.preparation, run.during].map(secondsOf));
   print('Duration in the plan (s)', ({ plan }) => plan.durationMs / 1000);
   print('Longest pause of writes before the split (ms)', ({ pauses, fromMs }) => pauses.longest(0, fromMs));
-  print('Longest pause of writes during the split (ms)', ({ pauses, fromMs, toMs }) => pauses.longest(fromMs, toMs));
+  print('Longest pause of writes in the preparation, from the commit on (ms)', (run) => [
+    run.pauses.longest(run.fromMs, run.preparation.at(-1).atMs),
+    run.pauses.longest(run.preparation.at(-1).atMs, run.toMs),
+  ]);
   print('Puts/s before, in the preparation, after', (run) => [run.before, run.preparation, run.after].map(rateOf));
   print('Share of the rate in the preparation', (run) => rateOf(run.preparation) / rateOf(run.before));
   print('Server CPU per put before, in the preparation (µs)', (run) => [run.before, run.preparation].map(cpuOf));

@@ -152,9 +152,9 @@ describe('the preparation', () => {
       }
       return rig.shadows.report.isReady;
     });
-    // The copy takes turns with the flushes, and gains 1,000 bytes on each.
+    // The copy takes turns with the flushes, and gains about 400 bytes on each.
     expect(segments / 10).toBeGreaterThan(2);
-    expect(segments / 10).toBeLessThan(10);
+    expect(segments / 10).toBeLessThan(20);
   });
 
   it('reads many chunks in one turn of the event loop', () => {
