@@ -20,8 +20,8 @@ export const RESERVES_KEPT = 1.25;
 const RESERVES_PLANNED = RESERVES_KEPT + (RESERVES_KEPT - 1);
 /** The size of the data comes from a sample, and the reserve grows with the copy. */
 const SPACE_MARGIN = 1.25;
-/** The rate of the copy under a full load of puts, with three nodes on two cores. */
-const COPIED_BYTES_PER_SECOND = 16 * 1024 * 1024;
+/** About the rate of the copy under a full load of puts. An idle node is faster. */
+const COPIED_BYTES_PER_SECOND = 12 * 1024 * 1024;
 
 /** `unwrittenBytes` is the size of the changes that the storage has yet to get. */
 export function splitNeedsOf(
