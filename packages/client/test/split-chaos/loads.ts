@@ -15,8 +15,8 @@ import { KEYS, VALUES, valuesOf } from '../indexes/chaos/users.ts';
 
 export type Load = (program: Program, random: RandomStream) => Promise<() => Promise<void>>;
 
-/** A scan of this many keys has several pages. */
-const SCANNED_KEYS = 1200;
+/** A scan of this many keys has more pages than the client reads ahead. */
+const SCANNED_KEYS = 2400;
 const PAUSES_PER_LISTING = 4;
 
 function numbered(prefix: string, count: number): string[] {
@@ -27,12 +27,19 @@ async function fill({ client }: Program, keys: readonly string[]): Promise<void>
   await Promise.all(keys.map((key) => client.put(key, 'v')));
 }
 
-/** Reads about `count` items with pauses, so that a split can overtake the listing. */
-async function collectSlowly<Item>(items: AsyncIterable<Item>, count: number, random: RandomStream): Promise<Item[]> {
+/** Reads about `count` items with pauses, in which a split can commit and the client can learn of it. */
+async function collectSlowly<Item>(
+  { client }: Program,
+  items: AsyncIterable<Item>,
+  count: number,
+  random: RandomStream,
+): Promise<Item[]> {
   const all: Item[] = [];
   for await (const item of items) {
     all.push(item);
-    if (random.chance(PAUSES_PER_LISTING / count)) await sleep(random.int(0, 400));
+    if (!random.chance(PAUSES_PER_LISTING / count)) continue;
+    await sleep(random.int(0, 600));
+    if (random.chance(0.7)) await client.get('absent');
   }
   return all;
 }
@@ -42,7 +49,7 @@ const scans: Load = async (program, random) => {
   await fill(program, keys);
   return async () => {
     const options = { prefix: 'scanned/', reverse: random.chance(0.3), snapshot: random.chance(0.3) };
-    const found = await collectSlowly(program.client.keys(options), keys.length, random);
+    const found = await collectSlowly(program, program.client.keys(options), keys.length, random);
     expect(found.map(({ keyText }) => keyText)).toEqual(options.reverse ? keys.toReversed() : keys);
   };
 };
@@ -61,7 +68,12 @@ const histories: Load = async (program, random) => {
     const keys = numbered(`changed/${written.length}/`, 3);
     await fill(program, keys);
     written.push(...keys);
-    const changes = await collectSlowly(program.client.history({ prefix: 'changed/' }), 2 * written.length, random);
+    const changes = await collectSlowly(
+      program,
+      program.client.history({ prefix: 'changed/' }),
+      2 * written.length,
+      random,
+    );
     expect(changes.map(({ keyText }) => keyText).sort()).toEqual(written.toSorted());
   };
 };
@@ -78,7 +90,7 @@ const backups: Load = async (program, random) => {
   await fill(program, keys);
   return async () => {
     const backup = program.client.backup({ onWait: () => undefined });
-    const chunks = await collectSlowly(backup, 3 * PAUSES_PER_LISTING, random);
+    const chunks = await collectSlowly(program, backup, 3 * PAUSES_PER_LISTING, random);
     let saved: string[] = [];
     const { kind } = await checkBackup(Readable.from(chunks), {
       // A backup that starts again abandons its earlier entries.
