@@ -39,6 +39,7 @@ import { ReadQueue } from './reads/read-queue.ts';
 import { RedundantRounds } from './inputs/redundant-rounds.ts';
 import type { LogPosition, LogSeat, LogView, Outcome, Replica, ReplicaEffects } from './replication-protocol.ts';
 import type { ReplicaEvent, ReplicaInput, ReplicaSeat } from './replication-protocol.ts';
+import { unflushedBytesMaxInSplit } from './split/copy-pace.ts';
 import { Cuts } from './split/cuts.ts';
 import type { DowntimeCredit } from './ticks/downtime-credit.ts';
 import type { TickNeed } from './ticks/ticker.ts';
@@ -588,9 +589,16 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   #queueWrite(ticket: number, command: LoggedCommand): void {
-    const isFlushKeepingUp = this.#state.machine.unflushedBytes <= this.#seat.settings.limits.unflushedBytesMax;
+    const isFlushKeepingUp = this.#isFlushKeepingUp();
     if (isFlushKeepingUp && this.decisions.queue(ticket, command)) return;
     this.#refuseAsBusy(ticket, isFlushKeepingUp ? 'undecided commands' : 'unflushed changes');
+  }
+
+  #isFlushKeepingUp(): boolean {
+    const { limits } = this.#seat.settings;
+    const { unflushedBytes } = this.#state.machine;
+    if (unflushedBytes <= unflushedBytesMaxInSplit(limits)) return true;
+    return unflushedBytes <= limits.unflushedBytesMax && !this.#seat.isPreparingSplit();
   }
 
   #refuseAsBusy(ticket: number, what: string): void {

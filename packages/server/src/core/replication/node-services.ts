@@ -47,6 +47,8 @@ export interface NodeServices {
   readonly mayApply: () => boolean;
   /** Whether the shadows for a cut to these counts are ready. If not, the node builds them and wakes the replica. */
   readonly prepareCut: (counts: readonly number[]) => boolean;
+  /** Whether the preparation of a split delays or doubles the replica's flushes. */
+  readonly isPreparingSplit: () => boolean;
   /** Whether the replica may install a replica snapshot that has passed this higher number of splits. */
   readonly maySkipTo: (splits: number) => boolean;
   /** The number of replicas that share the node's memory. */
@@ -78,6 +80,7 @@ export const noServices: NodeServices = {
   isDiskBehind: () => false,
   mayApply: () => true,
   prepareCut: () => false,
+  isPreparingSplit: () => false,
   maySkipTo: () => true,
   hostedGroups: () => 1,
   workBudget: { postpones: () => false, charge: () => undefined, costMs: 0, onRequest: () => undefined, isIdle: false },

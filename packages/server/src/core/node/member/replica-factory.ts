@@ -90,6 +90,7 @@ export class ReplicaFactory {
         spareForHistory: () => diskGuard.spareForHistory(group),
         historyShares: () => this.#countOf(group),
         prepareCut: (counts) => this.#prepareCut(group, counts),
+        isPreparingSplit: () => this.#host.shadows.slowsFlushesOf(group),
         maySkipTo: (splits) => this.#host.set.heirs.maySkipTo(group, splits),
         header: (downtime) => this.#headerOf(replica, downtime),
         countsDowntime: () => supports(this.#host.layout(), 'downtimeCredits'),

@@ -16,6 +16,14 @@ import type { Copied } from './copy.ts';
  */
 const OWED_PER_FLUSHED_BYTE = 1.25;
 
+/**
+ * The lower limit on a group's unflushed changes during a preparation. Writes wait for a whole flush and its debt once
+ * they reach the limit, and the cut waits for up to two flushes, so flushes must stay small. A flush is due below it.
+ */
+export function unflushedBytesMaxInSplit({ unflushedBytesMax, flushBytes }: Limits): number {
+  return Math.max(unflushedBytesMax / 4, Math.min(unflushedBytesMax, 4 * flushBytes));
+}
+
 export class CopyPace {
   readonly #pauses: TransferPace;
   readonly #commitBytes: number;

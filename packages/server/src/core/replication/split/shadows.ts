@@ -137,6 +137,11 @@ export class Shadows {
     return false;
   }
 
+  /** Whether the group's flushes wait for a copy, or are mirrored. */
+  slowsFlushesOf(group: GroupId): boolean {
+    return this.#isWorking() || this.#ports.stateStorage.shadowNote?.(group) !== undefined;
+  }
+
   /** A replica snapshot has replaced the group's state, and with it the shadows. */
   onInstalled(group: GroupId): void {
     const replica = this.#host.replicas.get(group);
