@@ -17,7 +17,7 @@ import type {
   ReplyBody,
   Timings,
 } from '@kvorum/common';
-import { METADATA_GROUP } from '@kvorum/common';
+import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
 import { nodeNames } from '@kvorum/common/internal';
 import type { ResolvedChange } from '../../layout/apply-change.ts';
@@ -96,7 +96,7 @@ export class ChangeRequests {
     }
     if (change.type === 'quotas' && !dryRun) return this.#quotas.add(change.quotas, reply);
     if (change.type === 'partitions')
-      return this.#askMembers([], (facts) => this.#start({ ...change, facts }, dryRun, reply));
+      return this.#askMembers([], reply, (facts) => this.#start({ ...change, facts }, dryRun, reply));
     if (change.type !== 'recover') return this.#start(change, dryRun, reply);
     // Join requests are no reliable sign of life now: a spare may be waiting for the lost nodes to answer, or have been
     // lost with them.
@@ -116,24 +116,25 @@ export class ChangeRequests {
   /** Without the metadata group, only the survivors' logs may know of a split. */
   #startRecovery(change: Recover, dryRun: boolean, reply: Reply): void {
     if (!restartsMetadata(change)) return this.#start(change, dryRun, reply);
-    this.#askMembers(change.lost, (facts, silent) => {
-      if (silent.length === 0) return this.#start({ ...change, facts }, dryRun, reply);
-      const cause = `cannot get the status of ${nodeNames(silent.slice(0, NAMES_MAX))}`;
-      reply(refusal('unavailable', `${cause}; repair the links between the survivors, and repeat the command`));
-    });
+    this.#askMembers(change.lost, reply, (facts) => this.#start({ ...change, facts }, dryRun, reply));
   }
 
-  /** Collects the facts of this node, and of the other members that are neither lost nor suspected. */
-  #askMembers(lost: readonly NodeId[], done: (facts: readonly SplitFacts[], silent: readonly NodeId[]) => void): void {
+  /**
+   * Collects the facts of this node, and of the other members that are neither lost nor suspected. Refuses the change
+   * if one of them does not answer.
+   */
+  #askMembers(lost: readonly NodeId[], reply: Reply, done: (facts: readonly SplitFacts[]) => void): void {
     const { local, caller } = this.#host;
     const { groups } = local;
-    if (groups === undefined) return done([], []);
+    if (groups === undefined) return done([]);
     const isAsked = ({ id, leaving }: NodeLayout): boolean =>
       id !== groups.self && leaving !== 'lost' && !lost.includes(id) && !groups.suspects(id);
     const others = groups.layout.nodes.filter(isAsked);
     askForSplitFacts(caller, others, (facts) => {
       const silent = others.map(({ id }) => id).filter((id) => !facts.some(({ node }) => node === id));
-      done([splitFactsIn(groups.self, this.#host.status()), ...facts], silent);
+      if (silent.length === 0) return done([splitFactsIn(groups.self, this.#host.status()), ...facts]);
+      const cause = `${nodeName(groups.self)} cannot get the status of ${nodeNames(silent.slice(0, NAMES_MAX))}`;
+      reply(refusal('unavailable', `${cause}; repair the links between the nodes, and repeat the command`));
     });
   }
 

@@ -54,6 +54,17 @@ it('refuses a split at any member, if the disk of another has become short since
   expect(cluster.layout.epoch).toBe(epoch);
 });
 
+it('refuses a split while a member that counts as up does not report its disk', () => {
+  const cluster = MemoryCluster.form(3, { partitions: 1 });
+  cluster.kill(3);
+  const message = expect.stringMatching(/cannot get the status of n3; .*repeat the command/);
+  expect(cluster.request(1, INTO_FOUR)).toMatchObject({ code: 'unavailable', message });
+  expect(cluster.layout.goal).toBeUndefined();
+  cluster.until(() => cluster.request(1, INTO_FOUR)?.type === 'layout');
+  cluster.settle();
+  expect(cluster.layout.groups).toHaveLength(5);
+});
+
 it('refuses a split during a restore, also at a member without the marker', () => {
   const cluster = filled(2, { partitions: 1, replication: 1 });
   markRestore(cluster);
