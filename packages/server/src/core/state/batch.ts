@@ -303,6 +303,13 @@ export function elapsedIn(payload: Uint8Array): Elapsed {
   return { elapsedMs: reader.uint(), outageMs: reader.uint() };
 }
 
+/** Whether the entry's first command is a cut. Only the start of the payload is read. @internal */
+export function beginsWithCut(payload: Uint8Array): boolean {
+  const reader = new Reader(payload);
+  const [, , commands] = [reader.uint(), reader.uint(), reader.uint()];
+  return commands > 0 && kinds[reader.u8()] === 'cut';
+}
+
 export function decodeBatch(payload: Uint8Array): Batch {
   return decodeAll(payload, (reader) => {
     const elapsedMs = reader.uint(ELAPSED_MS_MAX);

@@ -19,7 +19,7 @@ import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import { continuesCounts } from '../../layout/split.ts';
 import { soleCommand } from '../../messages/sole-command.ts';
 import type { Batch } from '../../state/batch.ts';
-import { decodeBatch } from '../../state/batch.ts';
+import { beginsWithCut, decodeBatch } from '../../state/batch.ts';
 import type { CutCommand } from '../../state/cut-command.ts';
 import { nextCut } from '../../state/cut-command.ts';
 import type { GroupState } from '../../state/group-state.ts';
@@ -64,7 +64,10 @@ export class Cuts {
     const from = Math.max(compactedIndex, this.#state.applied.index);
     let { counts } = this.#state;
     for (const entry of from < logLength ? this.#log.entries(from, logLength) : []) {
-      const command = entry.kind === 'command' ? tryDecode(() => decodeBatch(entry.payload))?.commands[0] : undefined;
+      if (entry.kind !== 'command') continue;
+      const command = tryDecode(() =>
+        beginsWithCut(entry.payload) ? decodeBatch(entry.payload).commands[0] : undefined,
+      );
       if (command?.type === 'cut') ({ counts } = command);
     }
     return counts;
