@@ -179,6 +179,7 @@ export {
   countsProblem,
   firstSplitsOf,
   heirsOf,
+  isSplitting,
   layoutAfter,
   lineageOf,
   plannedCountsOf,

@@ -74,6 +74,16 @@ describe('the progress', () => {
     expect((await cluster.api.progress()).blockedBy).toEqual(blockedBy);
   });
 
+  it('names the full disk that blocks healing after the commit', async () => {
+    const move = { members: [1, 2, 4], state: 'copying' } as const;
+    const { nodes } = layoutOf(3, [...THREE, 4], []);
+    const groups = committed.groups.map((group) => (group.id === 1 ? { ...group, move } : group));
+    const cluster = new ScriptedCluster({ ...committed, nodes, groups });
+    cluster.fieldsOf = (node) => ({ diskFull: node === 4 });
+    const blockedBy = 'the disk of n4 is full or unresponsive';
+    expect(await cluster.api.progress()).toMatchObject({ blockedBy, moves: [{ blockedBy }] });
+  });
+
   it('ends with the reason when healing cancels the split, although the healing goes on', async () => {
     const cluster = accepting();
     const healing = { ...start, epoch: 3, goal: { rebalance: false }, failure: 'the split was cancelled' };
@@ -86,6 +96,12 @@ describe('the progress', () => {
 });
 
 describe('a recovery', () => {
+  it('does not show a finished split as in progress', async () => {
+    const cluster = new ScriptedCluster({ ...committed, goal: { rebalance: false, partitions: 2 } });
+    const { inProgress, split } = await cluster.api.progress();
+    expect([inProgress, split]).toEqual([true, undefined]);
+  });
+
   it.each([
     [0, 7],
     [1, undefined],

@@ -43,6 +43,16 @@ export function plannedCountsOf(layout: Counted & Pick<Layout, 'goal'>): Counts 
     : [...countsOf(layout), partitions];
 }
 
+/**
+ * Whether a split is in progress. A recovery also names the count in its goal, to await the cuts of finished splits,
+ * but only a split goes on to a rebalance.
+ *
+ * @internal
+ */
+export function isSplitting({ goal }: Pick<Layout, 'goal'>): boolean {
+  return goal?.partitions !== undefined && goal.rebalance;
+}
+
 /** The layout with only its first splits, so that it routes keys as it did then. @internal */
 export function layoutAfter<Each extends Counted>(layout: Each, splits: number): Each {
   const count = layout.formerCounts?.[splits];

@@ -20,7 +20,8 @@ export function describeProgress(survey: Survey): ChangeProgress {
   const moves = layout.groups.flatMap((group) => (group.move ? describeMove(survey, group, group.move) : []));
   const split = describeSplit(survey);
   if (split !== undefined) {
-    const blockedBy = anyQuorumBlocker(survey) ?? splitBlocker(survey, split);
+    // Healing may move replicas beside a committed split.
+    const blockedBy = anyQuorumBlocker(survey) ?? splitBlocker(survey, split) ?? moveBlocker(moves);
     return { inProgress, moves, split, blockedBy, failure: layout.failure };
   }
   const blockedBy = inProgress ? (changeBlocker(survey, moves) ?? stallBlocker(survey)) : undefined;
@@ -51,14 +52,16 @@ function changeBlocker(survey: Survey, moves: readonly MoveProgress[]): string |
   const metadata = layout.groups[METADATA_GROUP];
   const withoutQuorum = metadata && quorumBlocker(metadata, (node) => !statuses.has(node));
   if (withoutQuorum !== undefined) return withoutQuorum;
-  if (moves.length > 0) {
-    const isCopying = moves.some(({ state, blockedBy }) => state !== 'planned' && blockedBy === undefined);
-    return isCopying ? undefined : moves.find(({ blockedBy }) => blockedBy !== undefined)?.blockedBy;
-  }
+  if (moves.length > 0) return moveBlocker(moves);
   const stuck = layout.nodes.find(
     ({ id, leaving }) => leaving !== undefined && layout.groups.some(({ members }) => members.includes(id)),
   );
   return stuck && `no live node can take the replicas of ${nodeName(stuck.id)}; add a node, or cancel the change`;
+}
+
+function moveBlocker(moves: readonly MoveProgress[]): string | undefined {
+  const isCopying = moves.some(({ state, blockedBy }) => state !== 'planned' && blockedBy === undefined);
+  return isCopying ? undefined : moves.find(({ blockedBy }) => blockedBy !== undefined)?.blockedBy;
 }
 
 function anyQuorumBlocker({ layout, statuses }: Survey): string | undefined {

@@ -3,7 +3,7 @@
  */
 import type { GroupId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
-import { dataGroups, plannedCountsOf, splitsOf } from '@kvorum/common/internal';
+import { dataGroups, isSplitting, plannedCountsOf, splitsOf } from '@kvorum/common/internal';
 import type { SplitProgress } from '../cluster.ts';
 import type { Survey } from '../status/survey.ts';
 import { STALLED_MS } from './stall-blocker.ts';
@@ -11,7 +11,7 @@ import { STALLED_MS } from './stall-blocker.ts';
 export function describeSplit(survey: Survey): SplitProgress | undefined {
   const { layout, statuses } = survey;
   const to = layout.goal?.partitions;
-  if (to === undefined) return undefined;
+  if (to === undefined || !isSplitting(layout)) return undefined;
   if (plannedCountsOf(layout) === undefined) return { stage: 'cutting', to, serving: to - unledGroups(survey).length };
   const reports = [...statuses.values()].flatMap(({ shadows }) => shadows ?? []);
   const copiedBytes = reports.reduce((sum, report) => sum + report.copiedBytes, 0);

@@ -9,7 +9,7 @@
  */
 import type { ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
-import { ancestorOf, countsOf, nodeNames, SINCE, splitsOf } from '@kvorum/common/internal';
+import { ancestorOf, countsOf, isSplitting, nodeNames, SINCE, splitsOf } from '@kvorum/common/internal';
 import type { IsDown, Planner } from './moves.ts';
 import { hasQuorum, hasStarted, replan, replicationOf, without } from './moves.ts';
 import type { ChangeOutcome, Refused } from './refusal.ts';
@@ -17,7 +17,7 @@ import { refuse, refuseUnknown } from './refusal.ts';
 import type { Spare } from './roster.ts';
 import { addNode, markNodes, nextEpoch, targetNodes, usableSpares } from './roster.ts';
 import type { SplitFacts } from './split.ts';
-import { commitSplit, continuesCounts } from './split.ts';
+import { commitSplit, continuesCounts, hasCommittedSplit } from './split.ts';
 
 type Recover = Extract<ClusterChange, { type: 'recover' }> & { readonly facts?: readonly SplitFacts[] };
 
@@ -56,7 +56,9 @@ export function recover(
   const replication = Math.max(1, Math.min(replicationOf(layout), targetNodes(grown, isDown).size));
   // A survivor may lack a cut, and no replica may move before its group has made all of them.
   const cuts = split.formerCounts && { partitions: groups.length - 1 };
-  const planned = replan(without(grown, 'failure'), { rebalance: false, replication, ...cuts }, isDown, plan);
+  // A split that outlasts the recovery still has to spread its children.
+  const rebalance = splitsOf(split) > splitsOf(layout) || (isSplitting(layout) && hasCommittedSplit(layout));
+  const planned = replan(without(grown, 'failure'), { rebalance, replication, ...cuts }, isDown, plan);
   return { layout: nextEpoch(layout, planned, JUMP) };
 }
 

@@ -7,7 +7,7 @@
  */
 import type { Counter, Gauge, GroupLayout, Layout, Logger, Metrics, Move, NodeId, NodeLayout } from '@kvorum/common';
 import { formatAddress, hostsOf, nodeName } from '@kvorum/common';
-import { intendedMembers, nodeNames, plannedCountsOf, splitsOf, Topology } from '@kvorum/common/internal';
+import { intendedMembers, isSplitting, nodeNames, plannedCountsOf, splitsOf, Topology } from '@kvorum/common/internal';
 import { removalOf } from '../../layout/roster.ts';
 import { hasCommittedSplit } from '../../layout/split.ts';
 
@@ -48,7 +48,7 @@ export class ChangeLog {
     this.#spares.set(spares);
     this.#partitions.set(groups.length - 1);
     this.#preparing.set(Number(plannedCountsOf(layout) !== undefined));
-    this.#cutting.set(Number(hasCommittedSplit(layout)));
+    this.#cutting.set(Number(isCutting(layout)));
     this.#shadowBytes.set(shadowBytes);
   }
 
@@ -96,7 +96,7 @@ export class ChangeLog {
       const message = `the split from ${before.groups.length - 1} into ${count} partitions has committed`;
       this.#logger.info(message, { event: 'split.committed', epoch });
     }
-    if ((hasCommitted || hasCommittedSplit(before)) && !hasCommittedSplit(layout))
+    if ((hasCommitted || isCutting(before)) && !isCutting(layout))
       this.#logger.info(`all ${count} partitions serve`, { event: 'split.complete', epoch });
     const planned = plannedCountsOf(layout)?.at(-1);
     if (planned !== undefined && planned !== before.goal?.partitions)
@@ -143,6 +143,10 @@ export class ChangeLog {
       this.#logger.info(message, { event: 'move.started', epoch, group });
     }
   }
+}
+
+function isCutting(layout: Layout): boolean {
+  return isSplitting(layout) && hasCommittedSplit(layout);
 }
 
 function nextStep(layout: Layout, instance: string): string {

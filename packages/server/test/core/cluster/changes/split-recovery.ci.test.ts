@@ -129,6 +129,14 @@ it('completes a split that the lost nodes have committed unseen', () => {
   const cluster = filled();
   cluster.request(3, { type: 'partitions', count: 4 });
   expectThirdToRecover(cluster, 4);
+  expect(cluster.server(3).log).toContain('all 4 partitions serve');
+});
+
+it('does not report a finished split again', () => {
+  const cluster = filled();
+  cluster.split(2);
+  expectThirdToRecover(cluster, 2);
+  expect(cluster.server(3).log.match(/all 2 partitions serve/g)).toHaveLength(1);
 });
 
 it('heals onto a spare after a split', () => {
