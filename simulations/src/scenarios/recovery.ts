@@ -89,7 +89,7 @@ const recoverSplit: Scenario = {
     complete(run, split);
 
     expectRecovered(run, world.client(), latest);
-    run.startLoad({ pauseMs: [0, 100] });
+    run.startLoad({ pauseMs: [0, 10] });
     world.runFor(run.durationMs);
     run.heal();
     run.finish({ okShareMin: 0.5 });
