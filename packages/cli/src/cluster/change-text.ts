@@ -80,7 +80,8 @@ function hostWarningLines(majorityHosts: readonly string[] | undefined): string[
   ];
 }
 
-export function recoveryLines({ clusterId, lost, groups, spares = [], majorityHosts }: RecoveryPlan): string[] {
+export function recoveryLines(plan: RecoveryPlan): string[] {
+  const { clusterId, lost, groups, spares = [], splitsInto, majorityHosts } = plan;
   const rows = groups.map(({ group, from, to, revision }) => {
     const ofKeys = revision === undefined ? 'ALL KEYS: no replica survives' : `writes after revision ${revision}`;
     return [String(group), names(from), names(to), group === METADATA_GROUP ? 'recent changes of the layout' : ofKeys];
@@ -94,6 +95,12 @@ export function recoveryLines({ clusterId, lost, groups, spares = [], majorityHo
     ...alignColumns([['GROUP', 'MEMBERS', 'RESTARTS ON', 'MAY BE LOST'], ...rows]),
     '',
     ...hostWarningLines(majorityHosts),
+    ...(splitsInto === undefined
+      ? []
+      : [
+          `The split into ${splitsInto} partitions is completed, because the lost nodes may have committed it.`,
+          'Partitions never merge, and clients of release 0.7 are refused after a split.',
+        ]),
     'All leases and locks end, and all watches are reset.',
     ...(groups.some(({ group }) => group !== METADATA_GROUP)
       ? ['Recent transactions across partitions may be torn: applied in some groups and lost in others.']

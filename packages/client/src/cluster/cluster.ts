@@ -162,6 +162,8 @@ export interface RecoveryPlan {
    * none.
    */
   readonly spares?: readonly string[];
+  /** The number of partitions after a split that the recovery commits. Absent if it commits none. */
+  readonly splitsInto?: number;
   /** The hosts that will hold a group's majority on several nodes. Absent if there are none, or no other hosts. */
   readonly majorityHosts?: readonly string[];
 }

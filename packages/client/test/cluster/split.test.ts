@@ -96,6 +96,16 @@ describe('the progress', () => {
 });
 
 describe('a recovery', () => {
+  it.each([
+    [2, preparing],
+    [undefined, committed],
+  ])('plans to commit a split into %s partitions', async (splitsInto, layout) => {
+    const cluster = new ScriptedCluster(layout);
+    cluster.down.add(1).add(2);
+    cluster.onChange = () => ({ type: 'layout', layout: committed });
+    expect((await cluster.api.planRecovery()).splitsInto).toBe(splitsInto);
+  });
+
   it('does not show a finished split as in progress', async () => {
     const cluster = new ScriptedCluster({ ...committed, goal: { rebalance: false, partitions: 2 } });
     const { inProgress, split } = await cluster.api.progress();

@@ -73,7 +73,8 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
       const planned = await submitChange(context, survivors, recoveryChange(survivors, plan), true);
       const added = planned.nodes.filter(({ id }) => !hasNode(survivors.layout, id));
       const spares = added.map(({ address }) => formatAddress(address));
-      return { ...plan, ...(spares.length > 0 && { spares }), ...majorityHostsOf(planned) };
+      const split = planned.groups.length > survivors.layout.groups.length && { splitsInto: planned.groups.length - 1 };
+      return { ...plan, ...(spares.length > 0 && { spares }), ...split, ...majorityHostsOf(planned) };
     },
 
     async recover(confirmed, options = {}) {
