@@ -22,7 +22,9 @@ const SIDE = 'l';
 const LEASED_KEY = 1;
 const DEADLINE = 4;
 const TIMER = 5;
-const TIMER_DEADLINE_BYTES = 7;
+const INDEX_RECORD = 22;
+const RESTORE_MARKER = SIDE;
+const NUMBER_BYTES = 7;
 /** The three kinds of idempotency records, the time of expiry, and the discards. */
 const COPIED = [6, 7, 8, 14, 20];
 /** Commit records, the watermark, the history's segments and sizes, large commits, and backups. */
@@ -61,6 +63,29 @@ export function divisionComplaints(
   return complaints.list();
 }
 
+/**
+ * Compares what two replicas made of one heir at the same cut. The records of a cut's own flush reach the disk already
+ * divided, so `whole` lacks any that were dropped. But replicas flush at different entries, and would drop different
+ * records.
+ */
+export function agreementComplaints(
+  partitioning: Partitioning,
+  parent: GroupId,
+  one: StoredState,
+  other: StoredState,
+): string[] {
+  const differing = [...one.keys(), ...other.keys()].find(
+    (name) => one.get(name) !== other.get(name) && holderOf(partitioning, parent, name) !== undefined,
+  );
+  if (differing === undefined) return [];
+  return [`division: two replicas of group ${parent} differ after its cut in the record ${JSON.stringify(differing)}`];
+}
+
+/** Names the entry of the cut that made this state. An unsafe recovery may repeat a cut at another entry. */
+export function positionOf(heir: StoredState): string | undefined {
+  return heir.get(POSITION);
+}
+
 /** Checks that a group stores no key, and no record of a key, outside its range. */
 export function rangeComplaints(partitioning: Partitioning, group: GroupId, state: StoredState): string[] {
   const stray = [...state.keys()].map(keyOf).find((key) => key !== undefined && ownerOf(partitioning, key) !== group);
@@ -70,7 +95,7 @@ export function rangeComplaints(partitioning: Partitioning, group: GroupId, stat
 function holderOf(partitioning: Partitioning, parent: GroupId, name: string): GroupId | 'every heir' | undefined {
   const key = keyOf(name);
   if (key !== undefined) return ownerOf(partitioning, key);
-  if (name === POSITION || COPIED.includes(sideKindOf(name))) return 'every heir';
+  if (name === POSITION || name === RESTORE_MARKER || COPIED.includes(sideKindOf(name))) return 'every heir';
   return name.startsWith(SESSION) || KEPT.includes(sideKindOf(name)) ? parent : undefined;
 }
 
@@ -79,7 +104,14 @@ function keyOf(name: string): string | undefined {
   if (name.startsWith(KEY)) return name.slice(1);
   const kind = sideKindOf(name);
   if (kind === LEASED_KEY || kind === DEADLINE) return name.slice(2);
-  return kind === TIMER ? name.slice(2 + TIMER_DEADLINE_BYTES) : undefined;
+  if (kind === INDEX_RECORD) return routingKeyOf(name.slice(2 + NUMBER_BYTES));
+  return kind === TIMER ? name.slice(2 + NUMBER_BYTES) : undefined;
+}
+
+/** The fields of an index record: a letter, a number if the letter is `s`, a length in 2 bytes, and the key. */
+function routingKeyOf(fields: string): string {
+  const at = fields.startsWith('s') ? 1 + NUMBER_BYTES : 1;
+  return fields.slice(at + 2, at + 2 + fields.charCodeAt(at) * 256 + fields.charCodeAt(at + 1));
 }
 
 /** 0 for any record but a side record. */

@@ -5,7 +5,7 @@ export { DecidedLogs } from './decided-logs.ts';
 export { ConfigurationChains } from './configuration-chains.ts';
 export { convergenceComplaints } from './convergence.ts';
 export type { Final } from './convergence.ts';
-export { divisionComplaints, ownerOf, rangeComplaints } from './division.ts';
+export { agreementComplaints, divisionComplaints, ownerOf, positionOf, rangeComplaints } from './division.ts';
 export type { StoredState } from './division.ts';
 export { Complaints } from './complaints.ts';
 export { countIncrements, exactlyOnceComplaints } from './exactly-once.ts';

@@ -1,11 +1,12 @@
 /**
  * Checks every cut that a replica commits to its disk, and that the groups then keep to their ranges.
  *
- * State: the violations so far.
+ * State: the violations so far, and each heir as the first replica to make its cut stored it.
  */
 import type { GroupId } from '@kvorum/common';
 import { countsOf, plannedCountsOf } from '@kvorum/common/internal';
-import { divisionComplaints, rangeComplaints } from '../checkers/index.ts';
+import type { StoredState } from '../checkers/index.ts';
+import { agreementComplaints, divisionComplaints, positionOf, rangeComplaints } from '../checkers/index.ts';
 import type { StoredCut } from '../world/disk.ts';
 import type { ProcessId } from '../world/network.ts';
 import { processName } from '../world/process-name.ts';
@@ -16,6 +17,7 @@ export class Divisions implements WorldWatcher {
   readonly #world: World;
   readonly #roster: Roster;
   readonly #complaints: string[] = [];
+  readonly #firstHeirs = new Map<string, StoredState>();
 
   constructor(world: World, roster: Roster) {
     this.#world = world;
@@ -50,8 +52,15 @@ export class Divisions implements WorldWatcher {
 
   #complaintsOf({ parent, counts, whole, heirs, overwritten }: StoredCut): string[] {
     const partitioning = { routing: this.#roster.layout.routing, counts };
+    const disagreements = [...heirs].flatMap(([heir, state]) => {
+      const name = JSON.stringify([heir, counts, positionOf(state)]);
+      const first = this.#firstHeirs.get(name) ?? state;
+      this.#firstHeirs.set(name, first);
+      return agreementComplaints(partitioning, parent, first, state);
+    });
     return [
       ...divisionComplaints(partitioning, parent, whole, heirs),
+      ...disagreements,
       ...overwritten.map((child) => `division: the cut of group ${parent} overwrote group ${child}`),
     ];
   }
