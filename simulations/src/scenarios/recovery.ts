@@ -61,7 +61,7 @@ const recoverSplit: Scenario = {
   summary: 'two of three nodes are lost at some step of a split; the survivor keeps every key, and the split is made',
   nodes: 3,
   spares: 2,
-  seconds: 1,
+  seconds: 2,
   shape: (random) => ({ nodes: 3, spares: 2, replication: 3, partitions: random.pick([1, 2]) }),
   run(run) {
     const { world, nemesis, random, roster } = run;
@@ -89,7 +89,7 @@ const recoverSplit: Scenario = {
     complete(run, split);
 
     expectRecovered(run, world.client(), latest);
-    run.startLoad({ pauseMs: [0, 10] });
+    run.startLoad({ pauseMs: [0, 50] });
     world.runFor(run.durationMs);
     run.heal();
     run.finish({ okShareMin: 0.5 });
