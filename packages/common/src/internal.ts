@@ -175,6 +175,7 @@ export { dataGroups, rangeOf } from './layout/partitions.ts';
 export type { Counts, GroupAddress } from './layout/splits.ts';
 export {
   ancestorOf,
+  commitSplit,
   countsOf,
   countsProblem,
   firstSplitsOf,

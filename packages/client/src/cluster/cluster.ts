@@ -102,7 +102,7 @@ export interface ChangePlan {
   readonly nodes: readonly NodePlan[];
   /** The pending moves, at most one for each group. */
   readonly moves: readonly GroupMove[];
-  /** Present for a split that has not committed. `nodes` and `moves` do not include its new partitions. */
+  /** Present for a split that has not committed. `nodes` counts its partitions before the final rebalance. */
   readonly split?: SplitPlan;
   /** The hosts that will hold a group's majority on several nodes. Absent if there are none, or no other hosts. */
   readonly majorityHosts?: readonly string[];

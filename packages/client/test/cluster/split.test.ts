@@ -34,6 +34,12 @@ describe('the plan', () => {
     });
   });
 
+  it('counts the replicas and leaders of the new partitions', async () => {
+    const { nodes } = await accepting().api.plan(request);
+    expect(nodes.map(({ replicas }) => replicas)).toEqual(THREE.map(() => ({ before: 2, after: 3 })));
+    expect(nodes.map(({ leaders }) => leaders.after)).toEqual([2, 1, 0]);
+  });
+
   it('is refused for an old version, whose nodes could not decode the change', async () => {
     const cluster = accepting({ ...start, clusterVersion: 7 });
     await expect(cluster.api.change(request)).rejects.toThrow(/kvorum cluster finalize/);

@@ -53,6 +53,26 @@ export function isSplitting({ goal }: Pick<Layout, 'goal'>): boolean {
   return goal?.partitions !== undefined && goal.rebalance;
 }
 
+/**
+ * Adds the children of a split, by default of the one in preparation. Each one rotates its parent's members, to spread
+ * the leaders.
+ *
+ * @internal
+ */
+export function commitSplit(layout: Layout, count = plannedCountsOf(layout)?.at(-1)): Layout {
+  if (count === undefined) return layout;
+  const parents = layout.groups.slice(1);
+  const groups = [...layout.groups];
+  for (let range = 1; range < count / parents.length; range += 1) {
+    for (const { members, protocol } of parents) {
+      const first = range % members.length;
+      const rotated = [...members.slice(first), ...members.slice(0, first)];
+      groups.push({ id: groups.length, members: rotated, protocol, configuration: 1 });
+    }
+  }
+  return { ...layout, groups, formerCounts: countsOf(layout) };
+}
+
 /** The layout with only its first splits, so that it routes keys as it did then. @internal */
 export function layoutAfter<Each extends Counted>(layout: Each, splits: number): Each {
   const count = layout.formerCounts?.[splits];

@@ -3,14 +3,14 @@
  */
 import type { Layout, NodeId } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
-import { intendedMembers, leaderOrder, Topology } from '@kvorum/common/internal';
+import { commitSplit, intendedMembers, leaderOrder, Topology } from '@kvorum/common/internal';
 import type { ChangePlan, NodePlan } from '../cluster.ts';
 import type { Survey } from '../status/survey.ts';
 
 export function describePlan({ layout: before, statuses }: Survey, after: Layout): ChangePlan {
   const isDown = (id: NodeId): boolean => hasNode(before, id) && !statuses.has(id);
   const present = before.groups.map(({ members }) => likelyLeaderOrder(before, members, isDown));
-  const final = after.groups.map((group) => likelyLeaderOrder(after, intendedMembers(group), isDown));
+  const final = commitSplit(after).groups.map((group) => likelyLeaderOrder(after, intendedMembers(group), isDown));
   const nodes = [...before.nodes.filter(({ id }) => !hasNode(after, id)), ...after.nodes]
     .sort((a, b) => a.id - b.id)
     .map(({ id, address, zone, leaving }): NodePlan => {

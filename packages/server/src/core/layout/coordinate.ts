@@ -20,14 +20,14 @@
  */
 import type { GroupId, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
-import { newcomersOf, nodeNames } from '@kvorum/common/internal';
+import { commitSplit, newcomersOf, nodeNames } from '@kvorum/common/internal';
 import { heal } from './heal.ts';
 import type { IsDown, Planner } from './moves.ts';
 import { cancelMove, EVACUATE, hasQuorum, hasStarted, replan, without } from './moves.ts';
 import { refuseUnsupported } from './refusal.ts';
 import type { Spare } from './roster.ts';
 import { leavingNodes, markNodes, nextEpoch, removeNodes, sampleDown } from './roster.ts';
-import { commitSplit, hasCommittedSplit } from './split.ts';
+import { hasCommittedSplit } from './split.ts';
 import { takeBack } from './take-back.ts';
 import { Vacancies } from './vacancies.ts';
 

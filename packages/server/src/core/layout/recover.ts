@@ -9,7 +9,7 @@
  */
 import type { ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
-import { ancestorOf, countsOf, isSplitting, nodeNames, SINCE, splitsOf } from '@kvorum/common/internal';
+import { ancestorOf, commitSplit, countsOf, isSplitting, nodeNames, SINCE, splitsOf } from '@kvorum/common/internal';
 import type { IsDown, Planner } from './moves.ts';
 import { hasQuorum, hasStarted, replan, replicationOf, without } from './moves.ts';
 import type { ChangeOutcome, Refused } from './refusal.ts';
@@ -17,7 +17,7 @@ import { refuse, refuseUnknown } from './refusal.ts';
 import type { Spare } from './roster.ts';
 import { addNode, markNodes, nextEpoch, targetNodes, usableSpares } from './roster.ts';
 import type { SplitFacts } from './split.ts';
-import { commitSplit, continuesCounts, hasCommittedSplit } from './split.ts';
+import { continuesCounts, hasCommittedSplit } from './split.ts';
 
 type Recover = Extract<ClusterChange, { type: 'recover' }> & { readonly facts?: readonly SplitFacts[] };
 

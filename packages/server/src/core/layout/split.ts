@@ -14,7 +14,6 @@ import type { Counts } from '@kvorum/common/internal';
 import {
   countsOf,
   heirsOf,
-  plannedCountsOf,
   pluralize,
   showSize,
   SPLIT_FACTOR_MAX,
@@ -107,24 +106,6 @@ export function pinnedGroups(layout: Layout, view: Pick<SplitView, 'isLed'>): Gr
 /** Whether `counts` are the `former` ones, after any number of further splits. */
 export function continuesCounts(counts: Counts, former: Counts): boolean {
   return former.every((count, splits) => count === counts[splits]);
-}
-
-/**
- * Adds the children of a split, by default of the one in preparation. Each one rotates its parent's members, to spread
- * the leaders.
- */
-export function commitSplit(layout: Layout, count = plannedCountsOf(layout)?.at(-1)): Layout {
-  if (count === undefined) return layout;
-  const parents = layout.groups.slice(1);
-  const groups = [...layout.groups];
-  for (let range = 1; range < count / parents.length; range += 1) {
-    for (const { members, protocol } of parents) {
-      const first = range % members.length;
-      const rotated = [...members.slice(first), ...members.slice(0, first)];
-      groups.push({ id: groups.length, members: rotated, protocol, configuration: 1 });
-    }
-  }
-  return { ...layout, groups, formerCounts: countsOf(layout) };
 }
 
 function refuseCount(present: number, count: number): Refused | undefined {
