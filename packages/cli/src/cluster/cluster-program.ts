@@ -22,9 +22,9 @@ import type { Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
 
 const splitHelp = `
-Each node first copies its data while the cluster serves, so it needs as much free disk space as it has data. Until then,
-"kvorum cluster cancel" stops the split. Writes then pause briefly. Partitions never merge, more transactions span
-partitions afterwards, and clients of release 0.7 are refused.
+Each node first copies its data while the cluster serves, and needs free disk space for that copy. Until the copy is
+complete, "kvorum cluster cancel" stops the split. Writes then pause briefly. Partitions never merge, more transactions
+span partitions afterwards, and clients of release 0.7 are refused.
 `;
 
 const moreHelp = `
