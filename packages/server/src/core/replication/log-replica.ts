@@ -10,7 +10,7 @@
  */
 import type { GroupLayout, GroupReply, GroupRequest, LogFields, NodeId, Served, Writer } from '@kvorum/common';
 import { Arena, decodeAll, DecodeError, operationsIn } from '@kvorum/common';
-import { encodeAll, extended } from '@kvorum/common/internal';
+import { encodeAll } from '@kvorum/common/internal';
 import type { Effects, Input, LogCodec, LogEvent, LogTypes, ReplicatedLog, Term } from '@kvorum/consensus';
 import { mark } from '../support/marks.ts';
 import type { ReplySink } from '../messages/replies.ts';
@@ -98,7 +98,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly #events: ReplicaEvent[] = [];
 
   constructor(protocol: LogProtocol<T>, given: ReplicaSeat) {
-    const seat = extended(noServices, given);
+    const seat = { ...noServices, ...given };
     const { group, settings, metrics, stateStorage, changes } = seat;
     this.#seat = seat;
     this.#protocol = protocol;
@@ -112,7 +112,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.cuts = new Cuts(seat, this.#state, log);
     this.#upgradeDowntime = new UpgradeDowntime(seat, log, this.#state);
     const suspendedMs = (): number => seat.suspendedMs() + this.#upgradeDowntime.countedMs;
-    this.#time = new TickSchedule(extended(seat, { suspendedMs }), this.#log, this.#state, this.cuts, stamp);
+    this.#time = new TickSchedule({ ...seat, suspendedMs }, this.#log, this.#state, this.cuts, stamp);
     this.credit = this.#time.credit;
     this.#proposals = new Proposals(settings.limits, metrics, this.#arena, this.#time.expiryPacer);
     this.deferral = new Deferral(this.#log, this.#codec, () => this.#hasWaiters() || this.#time.hasImminentDeadline);
