@@ -234,6 +234,7 @@ export type {
 export { fieldsOf, refusesGrowth, statusFieldsOf } from './status/status.ts';
 export type { Alignment } from './text/text-table.ts';
 export { textTable } from './text/text-table.ts';
+export { shareOf } from './settings/shares.ts';
 export { roundTripMsMax, timingsFor } from './settings/timings.ts';
 export { readLargeCommits, writeLargeCommits } from './watch/watch-codec.ts';
 export type { LargeCommit } from './watch/watch-protocol.ts';
