@@ -19,9 +19,13 @@ import { SecurityDirectory } from './security-directory.ts';
 import type { ServerProcess, Status } from './server-process.ts';
 import { TestClient } from './test-client.ts';
 
+/** The values of `partitions` for a test of both shapes: one partition with a single leader, and twelve partitions. */
+export const SHAPES = ['default', 12] as const;
+
 /** What it has of `Start` applies to every start of every node. */
 export interface ClusterOptions extends Start {
-  readonly partitions?: number;
+  /** Default: 12, so that a test covers two-phase commit. `default` leaves the choice to the servers. */
+  readonly partitions?: number | 'default';
   /** Flags of the bootstrap node only. */
   readonly formation?: readonly string[];
   /** The nodes find each other by `--seeds`, not by `-s`. */
@@ -184,10 +188,10 @@ export class Cluster {
 }
 
 function founderFlags(ports: readonly number[], place: number, options: ClusterOptions): string[] {
-  const { partitions, formation = [], seeds, advertise } = options;
+  const { partitions = 12, formation = [], seeds, advertise } = options;
   const endpoints = ports.map((port, at) => advertise?.(port, at) ?? `${HOST}:${port}`);
   const flags = seeds ? ['--seeds', endpoints.join()] : ['--cluster-size', `${ports.length}`];
-  if (partitions !== undefined) flags.push('--partitions', `${partitions}`);
+  if (partitions !== 'default') flags.push('--partitions', `${partitions}`);
   if (advertise !== undefined) flags.push('--advertise', `${endpoints[place]}`);
   if (place === 0) flags.push(...formation);
   else if (!seeds) flags.push('-s', `${endpoints[0]}`);

@@ -19,6 +19,8 @@ import { HOST, PortChooser } from './ports.ts';
 import type { ServerProcessOptions } from './server-process.ts';
 import { ServerProcess } from './server-process.ts';
 
+/** Three servers would default to one partition, which shows neither the ring nor two-phase commit. */
+const PARTITIONS = 12;
 const NODES = NODE_FOLDERS.length;
 export const NODES_MAX = NODES + ADDED_FOLDERS.length;
 /** Where clients look first; other ports are used where these are taken. */
@@ -157,7 +159,8 @@ export class LocalCluster {
       // member of that group, so each server needs all addresses.
       const contacts = added.length > 0 ? { join: undefined, seeds } : { join: index === 0 ? undefined : seeds[0] };
       const ownRedisPort = index === 0 ? redisPort : await cluster.#freeRedisPort();
-      cluster.#create({ name, port: ports[index] ?? 0, redisPort: ownRedisPort, ...contacts });
+      const partitions = index === 0 ? PARTITIONS : undefined;
+      cluster.#create({ name, port: ports[index] ?? 0, redisPort: ownRedisPort, partitions, ...contacts });
     }
     try {
       // The first one has its number without checking in.

@@ -23,6 +23,8 @@ export interface ServerProcessOptions {
   readonly join: string | undefined;
   /** The addresses of all servers, in place of `join`. */
   readonly seeds?: readonly string[];
+  /** The number of partitions, if this server forms the cluster. @internal */
+  readonly partitions?: number | undefined;
   /** The port of the Redis protocol, if this server serves it. */
   readonly redisPort?: number | undefined;
   /** The script to run instead of that of `@kvorum/server`. @internal */
@@ -87,7 +89,7 @@ export class ServerProcess {
   }
 
   start(): void {
-    const { port, dataDir, join, seeds, redisPort, program = serverProgram } = this.#options;
+    const { port, dataDir, join, seeds, partitions, redisPort, program = serverProgram } = this.#options;
     // Another run may be writing to it, to find out that this one is in its way.
     const log = openSync(this.logFile, 'a', OWNER_ONLY);
     fchmodSync(log, OWNER_ONLY);
@@ -100,6 +102,7 @@ export class ServerProcess {
       dataDir,
       ...(join === undefined ? [] : ['-s', join]),
       ...(seeds === undefined ? [] : ['--seeds', seeds.join(',')]),
+      ...(partitions === undefined ? [] : ['--partitions', String(partitions)]),
       ...(redisPort === undefined ? [] : ['--redis-port', String(redisPort)]),
     ];
     // Detached from the terminal, so that Ctrl-C at the prompt is the prompt's; the channel ends it with this process.

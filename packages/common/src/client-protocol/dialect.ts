@@ -39,12 +39,16 @@ const protocol16: Dialect = {
   },
 };
 
-/** A split in preparation looks like a rebalance. */
+/** A split in preparation looks like a rebalance, and the default single leader like one that an operator chose. */
 function layoutWithoutSplits(layout: Layout): ReplyBody {
-  const { epoch, goal, formerCounts } = layout;
+  const { epoch, goal, formerCounts, singleLeader } = layout;
   if (formerCounts !== undefined)
     return { type: 'refused', code: 'unsupported-version', message: SPLIT_NEEDS_UPGRADE, leader: 0, epoch };
-  return { type: 'layout', layout: { ...layout, goal: goal && { ...goal, partitions: undefined } } };
+  const known = {
+    goal: goal && { ...goal, partitions: undefined },
+    singleLeader: singleLeader && { preferred: singleLeader.preferred },
+  };
+  return { type: 'layout', layout: { ...layout, ...known } };
 }
 
 /** The dialect of a connection's negotiated version. @internal */

@@ -33,10 +33,12 @@ const REMOVED_FORMAT = 4;
 const QUOTAS_FORMAT = 5;
 /** Adds the single leader. */
 const SINGLE_LEADER_FORMAT = 6;
-/** The newest format. It makes the single leader optional, and adds the former counts and the goal of a split. */
+/** The newest format. It adds the kind of leaders, the former counts and the goal of a split. */
 const LAYOUT_FORMAT = 7;
 
 const routings: readonly Routing[] = ['key', 'tag'];
+const leaderKinds = ['even', 'chosen-single', 'default-single'] as const;
+type LeaderKind = (typeof leaderKinds)[number];
 
 export function writeAddress(writer: Writer, address: Address): void {
   writer.text(address.host).uint(address.port);
@@ -66,16 +68,23 @@ export function writeLayout(writer: Writer, layout: Layout): void {
   if (format >= EXTENDED_FORMAT) writeExtension(writer, layout);
   if (format >= REMOVED_FORMAT) writeRemoved(writer, layout.removed ?? []);
   if (format >= QUOTAS_FORMAT) writeQuotas(writer, layout.quotas ?? []);
-  if (format === LAYOUT_FORMAT) writer.bool(layout.singleLeader !== undefined);
-  if (format >= SINGLE_LEADER_FORMAT && layout.singleLeader) writeSingleLeader(writer, layout.singleLeader);
+  const leaders = leaderKindOf(layout);
+  if (format === LAYOUT_FORMAT) writer.u8(leaderKinds.indexOf(leaders));
+  if (format >= SINGLE_LEADER_FORMAT && leaders === 'chosen-single')
+    writeSingleLeader(writer, layout.singleLeader ?? {});
   if (format === LAYOUT_FORMAT)
     writer.list(layout.formerCounts ?? [], (w, count) => w.uint(count)).uint(layout.goal?.partitions ?? 0);
+}
+
+function leaderKindOf({ singleLeader }: Layout): LeaderKind {
+  if (singleLeader === undefined) return 'even';
+  return singleLeader.isDefault ? 'default-single' : 'chosen-single';
 }
 
 function formatOf(layout: Layout): number {
   if (layout.clusterVersion === undefined) return UNVERSIONED_FORMAT;
   if ((layout.formerCounts ?? layout.goal?.partitions) !== undefined) return LAYOUT_FORMAT;
-  if (layout.singleLeader !== undefined) return SINGLE_LEADER_FORMAT;
+  if (layout.singleLeader !== undefined) return layout.singleLeader.isDefault ? LAYOUT_FORMAT : SINGLE_LEADER_FORMAT;
   if (layout.quotas !== undefined) return QUOTAS_FORMAT;
   if (layout.removed !== undefined) return REMOVED_FORMAT;
   return hasExtension(layout) ? EXTENDED_FORMAT : VERSIONED_FORMAT;
@@ -107,12 +116,19 @@ export function readLayout(reader: Reader): Layout {
   const unlimited = format === REMOVED_FORMAT || removed.length > 0 ? { ...extended, removed } : extended;
   const quotas = format >= QUOTAS_FORMAT ? readQuotas(reader) : [];
   const limited = format === QUOTAS_FORMAT || quotas.length > 0 ? { ...unlimited, quotas } : unlimited;
-  const hasSingleLeader = format === LAYOUT_FORMAT ? reader.bool() : format === SINGLE_LEADER_FORMAT;
-  const led = hasSingleLeader ? { ...limited, singleLeader: readSingleLeader(reader) } : limited;
+  const singleLeader = format >= SINGLE_LEADER_FORMAT ? readLeaders(reader, format) : undefined;
+  const led = singleLeader === undefined ? limited : { ...limited, singleLeader };
   const layout = format === LAYOUT_FORMAT ? readSplits(reader, led) : led;
   const problem = layoutProblem(layout);
   if (problem !== undefined) throw new DecodeError(problem);
   return layout;
+}
+
+function readLeaders(reader: Reader, format: number): Layout['singleLeader'] {
+  const kind = format === SINGLE_LEADER_FORMAT ? 'chosen-single' : leaderKinds[reader.u8()];
+  if (kind === undefined) throw new DecodeError('a layout with an unknown kind of leaders');
+  if (kind === 'even') return undefined;
+  return kind === 'default-single' ? { isDefault: true } : readSingleLeader(reader);
 }
 
 function readSplits(reader: Reader, base: Layout): Layout {

@@ -1,7 +1,7 @@
 /**
  * Which members should lead a group, and the encoding of the setting that decides it. Stateless.
  *
- * By default, each group prefers its first member. With `singleLeader`, all groups share one ranking of the nodes: the
+ * Without `singleLeader`, each group prefers its first member. With it, all groups share one ranking of the nodes: the
  * preferred node, then the others by id, and last those that are leaving. Each group prefers its highest-ranked healthy
  * member. So one node leads all the groups that it hosts, and the next one does when that node fails.
  */

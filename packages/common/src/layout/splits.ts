@@ -55,7 +55,7 @@ export function isSplitting({ goal }: Pick<Layout, 'goal'>): boolean {
 
 /**
  * Adds the children of a split, by default of the one in preparation. Each one rotates its parent's members, to spread
- * the leaders.
+ * the leaders. A single leader stays only if an operator chose it.
  *
  * @internal
  */
@@ -70,7 +70,8 @@ export function commitSplit(layout: Layout, count = plannedCountsOf(layout)?.at(
       groups.push({ id: groups.length, members: rotated, protocol, configuration: 1 });
     }
   }
-  return { ...layout, groups, formerCounts: countsOf(layout) };
+  const { singleLeader, ...even } = layout;
+  return { ...(singleLeader?.isDefault ? even : layout), groups, formerCounts: countsOf(layout) };
 }
 
 /** The layout with only its first splits, so that it routes keys as it did then. @internal */

@@ -56,7 +56,8 @@ export interface ServerFlags {
   readonly dataDir: string;
   readonly clusterSize: number;
   readonly replication: number;
-  readonly partitions: number;
+  /** Undefined leaves the choice to the formation of the cluster. */
+  readonly partitions?: number;
   /** The replication protocol of the groups that hold keys; undefined for the cluster's own, or the default. */
   readonly protocol?: string;
   /** The interval between heartbeats. */
@@ -91,7 +92,7 @@ export interface ServerFlags {
   readonly logFormat: LogFormat | 'auto';
   /** Absent: the node is open, without TLS or authentication. */
   readonly security?: SecurityFlags;
-  /** Whether --cluster-size, --replication or --partitions was given. */
+  /** Whether --cluster-size or --replication was given. */
   readonly formationGiven: boolean;
 }
 
@@ -247,7 +248,7 @@ function toServerFlags(command: Command): ServerFlags {
         'suspected; raise --dead-after',
     );
   }
-  const formationGiven = ['clusterSize', 'replication', 'partitions'].some((name) => isGiven(command, name));
+  const formationGiven = ['clusterSize', 'replication'].some((name) => isGiven(command, name));
   const memory = memoryBudget(raw.memory);
   const derived = {
     memory,

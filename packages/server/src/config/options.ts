@@ -191,9 +191,8 @@ export const serverOptions: readonly ServerOption[] = [
     name: 'partitions',
     kind: 'integer',
     argument: 'n',
-    help: 'number of groups that the keys are partitioned into (bootstrap node only)',
+    help: 'number of groups that the keys are partitioned into (bootstrap node only; default: 1, with a single leader, for up to 3 nodes that each hold every key, and otherwise 12)',
     parse: values.count(PARTITIONS_MAX),
-    default: 12,
   },
   {
     name: 'protocol',

@@ -488,7 +488,9 @@ function pageSources(processMetrics: ProcessMetrics, collect: () => void): PageS
 
 function warnOfIgnoredFlags(flags: ServerFlags, { formed }: Node): void {
   // A seed name needs no warning, because every node behind it keeps the flags that the cluster was formed with.
-  if (!flags.formationGiven || formed === undefined || flags.seedName !== undefined) return;
+  if (formed === undefined || flags.seedName !== undefined) return;
+  const namesOtherCount = flags.partitions !== undefined && flags.partitions !== formed.partitions;
+  if (!flags.formationGiven && !namesOtherCount) return;
   const size = `${pluralize(formed.nodes, 'node')} and ${pluralize(formed.partitions, 'partition')}`;
   logger.warn(
     `the cluster already exists, with ${size}; --cluster-size, --replication and ` +

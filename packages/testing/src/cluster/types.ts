@@ -8,7 +8,7 @@ import type { Bytes, Client, ConnectOptions } from '@kvorum/client';
 export interface TestClusterOptions {
   /** The number of nodes, 1 to 15. Default: 3. */
   readonly nodes?: number | undefined;
-  /** The number of partitions, 1 to 64. Default: 12, as in a real cluster. */
+  /** The number of partitions, 1 to 64. Default: 12, so that tested code keeps working after a split. */
   readonly partitions?: number | undefined;
   /** The number of replicas of each partition. Default: 3, or `nodes` if there are fewer. */
   readonly replication?: number | undefined;

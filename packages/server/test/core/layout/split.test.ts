@@ -167,6 +167,28 @@ describe('a recovery', () => {
   });
 });
 
+describe('a single leader', () => {
+  const formed: Layout = { ...clusterOf(3, 1), singleLeader: { isDefault: true } };
+
+  it('ends at the commit if it is the default', () => {
+    const preparing = changed(formed, into(3));
+    expect(decodeAll(encodeLayout(preparing), readLayout).singleLeader).toEqual({ isDefault: true });
+    expect(changed(preparing, { type: 'cancel' }).singleLeader).toEqual({ isDefault: true });
+    expect(after(preparing, 'commit')).not.toHaveProperty('singleLeader');
+  });
+
+  it.each([{}, { preferred: 2 }])('stays if an operator chose %j', (singleLeader) => {
+    const split = after(changed(changed(formed, { type: 'leaders', singleLeader }), into(3)), 'commit');
+    expect(decodeAll(encodeLayout(split), readLayout).singleLeader).toStrictEqual(singleLeader);
+  });
+
+  it('reaches a client of 0.7 in the format of 0.7', () => {
+    const { layout } = dialectOf(16).downgradeReply({ type: 'layout', layout: formed });
+    expect(encodeLayout(layout)).toEqual(encodeLayout({ ...formed, singleLeader: {} }));
+    expect(encodeLayout(layout)[0]).toBe(6);
+  });
+});
+
 it('shows a client of 0.7 no split, and refuses it after the commit', () => {
   const preparing = changed(clusterOf(3, 1), into(2));
   const shown = (layout: Layout) => dialectOf(16).downgradeReply({ type: 'layout', layout });

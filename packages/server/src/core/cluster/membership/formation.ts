@@ -21,7 +21,14 @@ import type { RosterEntry } from './identity.ts';
 
 export type CheckIn = Extract<RequestBody, { type: 'check-in' }>;
 
-export interface FormationOptions extends PlacementOptions {
+/** The largest cluster that starts with one partition. */
+const SMALL_CLUSTER_NODES_MAX = 3;
+/** The default of every other cluster. */
+const SPREAD_PARTITIONS = 12;
+
+export interface FormationOptions extends Omit<PlacementOptions, 'partitions'> {
+  /** The number of data groups. If undefined, it depends on the cluster's size. */
+  readonly partitions?: number | undefined;
   /** The number of nodes that the cluster is formed with. */
   readonly clusterSize: number;
   /**
@@ -157,7 +164,22 @@ export class Formation {
       const zone = this.#zones.get(entry.instance);
       return zone === undefined ? entry : { ...entry, zone };
     });
-    return { ...computeLayout(clusterId, nodes, this.#options), clusterVersion: NEWEST_VERSION.number };
+    const startsWhole = this.#options.partitions === undefined && this.#suitsOnePartition();
+    const partitions = this.#options.partitions ?? (startsWhole ? 1 : SPREAD_PARTITIONS);
+    const { replication } = this.#options;
+    const layout = computeLayout(clusterId, nodes, { partitions, replication, protocol: this.protocol });
+    const leaders = startsWhole && ({ singleLeader: { isDefault: true } } as const);
+    return { ...layout, clusterVersion: NEWEST_VERSION.number, ...leaders };
+  }
+
+  /**
+   * One partition with a single leader is the fastest shape of a small cluster, because it needs no two-phase commit.
+   * But it would leave nodes without data if they outnumber the replicas, and the lab's protocols could never split it.
+   */
+  #suitsOnePartition(): boolean {
+    const nodes = this.#roster.length;
+    const isSmall = nodes <= SMALL_CLUSTER_NODES_MAX;
+    return isSmall && this.#options.replication === nodes && this.protocol === METADATA_PROTOCOL;
   }
 }
 

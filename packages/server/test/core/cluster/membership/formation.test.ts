@@ -14,6 +14,25 @@ import { encodeRoster, readRoster } from '../../../../src/core/cluster/membershi
 
 const at = (port: number): Address => ({ host: 'h', port });
 const options = { clusterSize: 3, partitions: 4, replication: 3 };
+
+it.each([
+  [{ clusterSize: 1, replication: 1 }, 1, { isDefault: true }],
+  [{ clusterSize: 2, replication: 2 }, 1, { isDefault: true }],
+  [{ clusterSize: 3, replication: 3 }, 1, { isDefault: true }],
+  [{ clusterSize: 3, replication: 3, partitions: 1 }, 1, undefined],
+  [{ clusterSize: 3, replication: 3, partitions: 12 }, 12, undefined],
+  [{ clusterSize: 3, replication: 1 }, 12, undefined],
+  [{ clusterSize: 3, replication: 3, protocol: 'raft' }, 12, undefined],
+  [{ clusterSize: 4, replication: 3 }, 12, undefined],
+  [{ clusterSize: 5, replication: 5 }, 12, undefined],
+])('a cluster formed with %j has %i partitions, and the single leader %j', (given, partitions, singleLeader) => {
+  const formation = new Formation(given, []);
+  for (let node = 1; node <= given.clusterSize; node += 1) formation.add(`instance-${node}`, at(node));
+  const layout = formation.computeLayout('c');
+  expect(layout.groups).toHaveLength(1 + partitions);
+  expect(layout.singleLeader).toEqual(singleLeader);
+});
+
 describe('the roster', () => {
   it('gives each data directory one id, however often it checks in', () => {
     const formation = new Formation(options, []);
