@@ -55,6 +55,13 @@ async function setUp({ json = false, isTTY = false } = {}) {
   return { client, streams, interrupt, planned, change, recover, run, add };
 }
 
+it('prints the advice of a plan', async () => {
+  const { streams, planned, add } = await setUp();
+  planned.mockResolvedValue({ ...plan, advice: 'no data is placed on n4' });
+  await add({ dryRun: true });
+  expect(streams.out).toContain('After this change, no data is placed on n4.');
+});
+
 describe('a split', () => {
   it('prints its costs and the clients that it would refuse, and then its progress', async () => {
     const { streams, planned, change, run } = await setUp();
@@ -248,6 +255,8 @@ it.each([
   [undefined, false, 'leaders   even\n'],
   [{}, false, 'leaders   single; n1 leads\n'],
   [{}, false, /n1 is the single leader but has no Redis port.*set leaders single n3/],
+  [{ isDefault: true }, false, /health +healthy.*advice +n1 is the single leader but has no Redis port/s],
+  [{ isDefault: true }, true, '"warnings":[],"advice":["n1 is the single leader'],
   [{ preferred: 2 }, false, 'leaders   single, preferring n2; n1 leads\n'],
   [{ preferred: 2 }, true, '"leaders":{"mode":"single","preferred":2,"node":1}'],
 ])('status shows the setting of the leaders: %j (JSON: %s)', async (singleLeader, json, expected) => {

@@ -34,7 +34,7 @@ export function summarize(observation: Observation, seesQuota: (prefix: string) 
     return { ...base, ...viewStartup(own), epoch: 0, clusterVersion: 0, nodes: [], groups: [], spares: [] };
 
   const view = viewCluster(layout, answers, Date.now(), seesQuota);
-  const { health, findings, leaders, backup, revert, indexBacklog } = view;
+  const { health, findings, advice, leaders, backup, revert, indexBacklog } = view;
   const inSyncOn = new Map(answers.map(({ id, status }) => [id, status && groupsInSync(status)]));
   const firstHashes = view.groups.map(({ hashes }) => hashes?.[0] ?? -1).sort((a, b) => a - b);
   return {
@@ -43,6 +43,7 @@ export function summarize(observation: Observation, seesQuota: (prefix: string) 
     clusterVersion: clusterVersionOf(layout),
     health,
     findings,
+    ...(advice.length > 0 && { advice }),
     nodes: layout.nodes.map((node, place) => viewNode(node, answers[place] as TimedAnswer, view.groups, nowMs)),
     groups: view.groups.map(({ id, hashes, members, leader, state, ballot, decidedIndex }) => {
       const inSync = members.filter((member) => inSyncOn.get(member)?.has(id)).length;

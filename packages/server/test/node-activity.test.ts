@@ -5,17 +5,23 @@ import { refusal } from '../src/core/messages/replies.ts';
 import { RequestMetrics } from '../src/core/requests/request-metrics.ts';
 import { NodeActivity } from '../src/wiring/node-activity.ts';
 
-function rig() {
+function rig({ isSaturated = false } = {}) {
   const time = { nowMs: 0 };
   const metrics = new MetricsRegistry();
   const clock = { wallMs: () => 5000, monotonicMs: () => time.nowMs };
-  return { time, metrics, activity: new NodeActivity(clock, metrics, { diskFreeBytes: 1, diskTotalBytes: 2 }, 3) };
+  const watched = { disk: { diskFreeBytes: 1, diskTotalBytes: 2 }, isSaturated: () => isSaturated };
+  return { time, metrics, activity: new NodeActivity(clock, metrics, watched, 3) };
 }
 
 function layoutOf(members: number[], configuration: number): Layout {
   const groups = [{ id: 0, members, configuration, protocol: 'sequence-paxos' }];
   return { clusterId: 'c', epoch: 1, routing: 'tag', nodes: [], groups };
 }
+
+test('the status reports a saturated main thread', () => {
+  expect(rig({ isSaturated: true }).activity.status().saturated).toBe(true);
+  expect(rig().activity.status()).not.toHaveProperty('saturated');
+});
 
 test('the vitals count reads, writes and fsyncs by latency', () => {
   const { metrics, activity } = rig();

@@ -21,7 +21,7 @@ const MOVES_SHOWN_MAX = 40;
 
 /** `plannedCount` is the number of partitions that a split in progress aims at. */
 export function planLines(request: ChangeRequest, plan: ChangePlan, plannedCount?: number): string[] {
-  const { nodes, moves, split, majorityHosts } = plan;
+  const { nodes, moves, split, majorityHosts, advice } = plan;
   if (request.type === 'cancel' && plannedCount !== undefined)
     return [`Plan: stop the split into ${plannedCount} partitions, and discard what the nodes have copied`, ''];
   if (split !== undefined) return splitPlanLines(split, nodes);
@@ -43,6 +43,7 @@ export function planLines(request: ChangeRequest, plan: ChangePlan, plannedCount
     '',
     ...warnings(nodes, moves).flatMap((warning) => [`Warning: ${warning}`, '']),
     ...hostWarningLines(majorityHosts),
+    ...(advice === undefined ? [] : [`After this change, ${advice}.`, '']),
   ];
 }
 

@@ -21,6 +21,7 @@ export function splitPlanLines(split: SplitPlan, nodes: readonly NodePlan[]): st
     'stops the split. Writes then pause briefly, and the new partitions are spread over the nodes.',
     '',
     'Warning: partitions never merge. More transactions will span partitions, which makes them slower.',
+    ...(split.from === 1 ? ['Watches and versions will no longer have one order across all keys.'] : []),
     '',
     ...downLines(nodes),
     ...refusedLines(split),

@@ -62,6 +62,7 @@ function textOf({ text }: Finding): string {
 export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly string[][] = []) {
   const { layout, health, findings, nodes, groups, outages, transactions, indexBacklog, backup, restore, revert } =
     view;
+  const { advice } = view;
   const { clusterId, epoch } = layout;
   const warnings = findings.filter(({ kind }) => kind !== 'outage').map(textOf);
   const versions = viewVersions(view);
@@ -85,6 +86,7 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
     ...indexRows(indexBacklog),
     ...moreRows,
     ...warnings.map((warning) => ['warning', paint('yellow', warning)]),
+    ...advice.map((text) => ['advice', text]),
   ]);
   const json = {
     command: 'status',
@@ -97,6 +99,7 @@ export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly
     troubles,
     ...(outages.length > 0 && { outages }),
     warnings,
+    ...(advice.length > 0 && { advice }),
     ...versions,
     backup,
     revert,

@@ -106,6 +106,8 @@ export interface ChangePlan {
   readonly split?: SplitPlan;
   /** The hosts that will hold a group's majority on several nodes. Absent if there are none, or no other hosts. */
   readonly majorityHosts?: readonly string[];
+  /** Present if the change adds nodes and leaves some without data, for lack of partitions. It names the remedy. */
+  readonly advice?: string;
 }
 
 /** The state of a move that is not complete. */

@@ -21,6 +21,8 @@ export type NodeStatus = {
   readonly zone?: string | undefined;
   /** The node's Redis port, if it has one. */
   readonly redisPort?: number | undefined;
+  /** True if the node's main thread was idle for at most a tenth of the last window of 20 s; absent otherwise. */
+  readonly saturated?: boolean | undefined;
   /** The Redis port to which this member sends Sentinel clients, as "HOST:PORT". */
   readonly redisPrimary?: string | undefined;
   readonly state: 'forming' | 'spare' | 'member' | 'removed' | 'stopping';

@@ -87,6 +87,16 @@ export function Health({ view, failure }: Props): JSX.Element {
           ))}
         </ul>
       )}
+      {view?.advice && failure === undefined && (
+        <ul class="findings" aria-label="Advice">
+          {view.advice.map((text) => (
+            <li key={text}>
+              <Badge tone="warn">advice</Badge>
+              <span>{text}</span>
+            </li>
+          ))}
+        </ul>
+      )}
     </section>
   );
 }

@@ -23,6 +23,8 @@ export interface ClusterView {
   readonly health: Health;
   /** Each problem with its remedy, worst first. The texts quote the nodes, and are not escaped. @internal */
   readonly findings: readonly { readonly kind: 'outage' | 'fault' | 'warning'; readonly text: string }[];
+  /** How the cluster could use its nodes better. Absent if there is no advice. @internal */
+  readonly advice?: readonly string[];
   readonly nodes: readonly NodeView[];
   /** Group 0 holds the metadata. Groups 1 to N are the partitions: each holds an equal range of the hashes. */
   readonly groups: readonly GroupView[];

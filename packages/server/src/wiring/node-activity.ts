@@ -8,7 +8,7 @@ import type { Clock, GroupId, Layout, MetricsRegistry, RequestOperation } from '
 import type { NodeStatus, StatusEvent } from '@kvorum/common/internal';
 import { requestOperationOf, requestOperations } from '@kvorum/common';
 import { queryTypes } from '@kvorum/common/internal';
-import type { DiskSpace } from '../adapters/process/process-metrics.ts';
+import type { ProcessMetrics } from '../adapters/process/process-metrics.ts';
 import type { NodeObserver } from '../core/node/node-options.ts';
 
 const EVENTS_MAX = 32;
@@ -21,7 +21,7 @@ const WRITES = requestOperations.filter((operation) => !READS.includes(operation
 export class NodeActivity implements NodeObserver {
   readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
   readonly #metrics: MetricsRegistry;
-  readonly #disk: Readonly<DiskSpace>;
+  readonly #process: Pick<ProcessMetrics, 'disk' | 'isSaturated'>;
   readonly #memoryBudgetBytes: number;
   readonly #redisPort: () => number | undefined;
   readonly #startedAtMs: number;
@@ -31,14 +31,14 @@ export class NodeActivity implements NodeObserver {
   constructor(
     clock: Pick<Clock, 'wallMs' | 'monotonicMs'>,
     metrics: MetricsRegistry,
-    disk: Readonly<DiskSpace>,
+    processMetrics: Pick<ProcessMetrics, 'disk' | 'isSaturated'>,
     memoryBudgetBytes: number,
     redisPort: () => number | undefined = () => undefined,
   ) {
     this.#redisPort = redisPort;
     this.#clock = clock;
     this.#metrics = metrics;
-    this.#disk = disk;
+    this.#process = processMetrics;
     this.#memoryBudgetBytes = memoryBudgetBytes;
     this.#startedAtMs = Math.round(clock.wallMs());
   }
@@ -58,13 +58,14 @@ export class NodeActivity implements NodeObserver {
     }
   }
 
-  status(): Pick<NodeStatus, 'transactionAttempts' | 'vitals' | 'events' | 'redisPort'> {
+  status(): Pick<NodeStatus, 'transactionAttempts' | 'vitals' | 'events' | 'redisPort' | 'saturated'> {
     const nowMs = this.#clock.monotonicMs();
     const requests = (operations: readonly RequestOperation[]): number[] =>
       bucketCounts(operations.map((operation) => this.#servedBuckets(operation)));
     const attempts = (outcome: string): number => this.#metrics.value('transaction_attempts_total', { outcome }) ?? 0;
     return {
       redisPort: this.#redisPort(),
+      ...(this.#process.isSaturated() && { saturated: true }),
       transactionAttempts: {
         decided: attempts('decided'),
         conflict: attempts('conflict'),
@@ -73,7 +74,7 @@ export class NodeActivity implements NodeObserver {
       },
       vitals: {
         startedAtMs: this.#startedAtMs,
-        ...this.#disk,
+        ...this.#process.disk,
         residentBytes: process.memoryUsage.rss(),
         memoryBudgetBytes: this.#memoryBudgetBytes,
         failures: this.#failureCount(),

@@ -41,6 +41,8 @@ import type { PasswordCheck, RedisPort } from '../process/open-redis-port.ts';
 import { RedisFailover } from './redis-failover.ts';
 import { RedisPortUnusable } from '../process/start-failure.ts';
 
+const SATURATION_WINDOW_MS = 2000;
+
 export interface RedisPortDependencies {
   readonly flags: Pick<ServerFlags, 'redisAdvertise' | 'redisFailover' | 'redisSentinelName'>;
   readonly settings: Settings;
@@ -166,7 +168,7 @@ export async function openRedisPort(at: Address, dependencies: RedisPortDependen
           port: flags.redisAdvertise?.port ?? port,
         }),
         isListening: () => server.listening,
-        isSaturated: watchSaturation(),
+        isSaturated: watchSaturation(SATURATION_WINDOW_MS),
         dismissClients,
         onUpdate: () => {
           failover?.update();

@@ -274,7 +274,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       settings,
       release: packageVersion(),
       clients: registry,
-      observer: new NodeActivity(systemClock, metrics, processMetrics.disk, flags.memory.bytes, redisPort),
+      observer: new NodeActivity(systemClock, metrics, processMetrics, flags.memory.bytes, redisPort),
       warnings: () => {
         const certificateWarnings = security?.certificates.warnings ?? [];
         const warnings = [storages.warning, memory.warning, budget.warning, redis?.warning, ...certificateWarnings];

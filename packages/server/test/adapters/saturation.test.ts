@@ -8,6 +8,7 @@ it.each([
 ])('a process that %s %s', (_condition, _result, used, expected) => {
   let now = { atMs: 0, idleMs: 0, cpuMs: 0 };
   const isSaturated = watchSaturation(
+    2000,
     () => now.atMs,
     () => now,
   );

@@ -5,6 +5,7 @@ import type { Layout, NodeId } from '@kvorum/common';
 import { formatAddress } from '@kvorum/common';
 import { commitSplit, intendedMembers, leaderOrder, Topology } from '@kvorum/common/internal';
 import type { ChangePlan, NodePlan } from '../cluster.ts';
+import { emptyNodesAdvice } from '../status/split-advice.ts';
 import type { Survey } from '../status/survey.ts';
 
 export function describePlan({ layout: before, statuses }: Survey, after: Layout): ChangePlan {
@@ -35,7 +36,9 @@ export function describePlan({ layout: before, statuses }: Survey, after: Layout
   const hasNewMark = after.nodes.some(
     ({ id, leaving }) => leaving !== before.nodes.find((node) => node.id === id)?.leaving,
   );
-  return { changed: hasNewMark || intentOf(before) !== intentOf(after), nodes, moves, ...majorityHostsOf(after) };
+  const changed = hasNewMark || intentOf(before) !== intentOf(after);
+  const advice = nodes.some(({ action }) => action === 'add') ? emptyNodesAdvice(after) : undefined;
+  return { changed, nodes, moves, ...majorityHostsOf(after), ...(advice !== undefined && { advice }) };
 }
 
 /** The hosts that hold a majority once the layout's moves are complete, as a field to spread into a plan. */

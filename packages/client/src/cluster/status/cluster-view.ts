@@ -28,6 +28,7 @@ import { quotaWarnings, viewQuotas } from './quota-view.ts';
 import type { BackupView, RevertView } from './recovery-view.ts';
 import { missedBackupsText, unfinishedRestoreText, viewBackup, viewRestore, viewRevert } from './recovery-view.ts';
 import { viewRisks } from './risks.ts';
+import { viewSplitAdvice } from './split-advice.ts';
 import type { TransactionView } from './transaction-view.ts';
 import { stuckIntentText, viewTransactions } from './transaction-view.ts';
 
@@ -44,6 +45,8 @@ export interface ClusterView {
   readonly health: Health;
   /** The texts of the outages, the faults and the warnings, in that order. */
   readonly findings: readonly Finding[];
+  /** How the cluster could use its nodes better. Unlike a finding, advice does not affect the health. */
+  readonly advice: readonly string[];
   readonly outages: readonly Outage[];
   readonly faults: readonly NodeFault[];
   readonly nodes: readonly NodeView[];
@@ -78,10 +81,13 @@ export function viewCluster(
   const restore = viewRestore(groups);
   const outages = viewOutages(layout, answers, groups);
   const faults = nodeFaults(answers, wallMs);
+  const detours = leaderWarnings(leaders, answers);
+  // Nobody chose a default leader, so its lack of a Redis port is no mistake.
+  const isLeaderChosen = layout.singleLeader?.isDefault !== true;
   const warnings = [
     ...diskWarnings(answers, groups),
     ...quotaWarnings(quotas),
-    ...leaderWarnings(leaders, answers),
+    ...(isLeaderChosen ? detours : []),
     oldVersionText(answers),
     stuckIntentText(transactions, groups),
     clockSkewText(answers),
@@ -100,6 +106,7 @@ export function viewCluster(
       ...faults.map(({ text }): Finding => ({ kind: 'fault', text })),
       ...warnings.map((text): Finding => ({ kind: 'warning', text })),
     ],
+    advice: [...viewSplitAdvice(layout, answers), ...(isLeaderChosen ? [] : detours)],
     outages,
     faults,
     nodes: answers.map((answer) => viewNode(answer, answers, groups)),

@@ -32,12 +32,12 @@ export interface GroupStatus
     IfReported<ReportedGroup, 'intents' | 'oldestIntentAgeMs' | 'oldestIntentHome' | 'commitRecords'>,
     IfReported<ReportedGroup, 'unsettledRecords' | 'orphanedEntries'> {}
 
-/** The status of one node, returned by `inspect`. `diskFull` and `diskLow` are absent unless they are true. */
+/** The status of one node, returned by `inspect`. `diskFull`, `diskLow` and `saturated` are absent unless true. */
 export interface NodeStatus
   extends
     Pick<Reported, 'node' | 'clusterId' | 'address' | 'epoch' | 'present' | 'wanted' | 'diskStalled'>,
     Pick<Reported, 'release' | 'clusterVersion' | 'clusterVersionMax'>,
-    IfReported<Reported, 'diskFull' | 'diskLow' | 'joinProblem' | 'security'>,
+    IfReported<Reported, 'diskFull' | 'diskLow' | 'saturated' | 'joinProblem' | 'security'>,
     IfReported<Reported, 'spares' | 'removed' | 'changeIdleMs' | 'transactionAttempts'>,
     IfReported<Reported, 'splitNeeds' | 'shadows'> {
   /** `forming`, `spare`, `member`, `removed` or `stopping`. */
@@ -75,6 +75,7 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
     diskStalled: parsed.diskStalled === true,
     ...(parsed.diskFull === true && { diskFull: true }),
     ...(parsed.diskLow === true && { diskLow: true }),
+    ...(parsed.saturated === true && { saturated: true }),
     ...(typeof parsed.joinProblem === 'string' && { joinProblem: parsed.joinProblem }),
     ...(Array.isArray(parsed.spares) && { spares: records<OutsiderStatus>(parsed.spares).map(outsider) }),
     ...(Array.isArray(parsed.removed) && { removed: records<OutsiderStatus>(parsed.removed).map(outsider) }),

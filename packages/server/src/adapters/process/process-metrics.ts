@@ -5,6 +5,10 @@ import type { Clock, Metrics, Timings } from '@kvorum/common';
 import { DATA_PARTS } from '../storage/data-parts.ts';
 import { SpaceMeter } from '../storage/free-space.ts';
 import { LoopWatch } from './loop-watch.ts';
+import { watchSaturation } from './saturation.ts';
+
+/** A burst of requests is shorter than this. */
+const LASTING_SATURATION_MS = 20_000;
 
 /** The volume of the data directory that has the least free space. Empty until it has been measured. */
 export interface DiskSpace {
@@ -15,6 +19,8 @@ export interface DiskSpace {
 export interface ProcessMetrics {
   readonly loop: LoopWatch;
   readonly disk: Readonly<DiskSpace>;
+  /** Whether the main thread stays saturated. */
+  readonly isSaturated: () => boolean;
   /** Updates the metrics that are sampled only when they are read. */
   collect(): void;
 }
@@ -26,8 +32,11 @@ export function watchProcess(metrics: Metrics, clock: Clock, timings: Timings, d
   metrics.gauge('node_start_time_seconds').set(clock.wallMs() / 1000 - process.uptime());
   watchGarbage(metrics);
   let processorSeconds = 0;
+  const isSaturated = watchSaturation(LASTING_SATURATION_MS);
   return {
-    loop: watchLoop(metrics, clock, timings.loopWatchMs),
+    // Each period asks, so that the windows end on time however seldom the status is read.
+    loop: watchLoop(metrics, clock, timings.loopWatchMs, isSaturated),
+    isSaturated,
     disk: watchDisk(metrics, clock, timings.diskWatchMs, dataDirectory),
     collect: () => {
       const { rss, heapUsed } = process.memoryUsage();
@@ -48,7 +57,7 @@ function watchGarbage(metrics: Metrics): void {
   }).observe({ entryTypes: ['gc'] });
 }
 
-function watchLoop(metrics: Metrics, clock: Clock, periodMs: number): LoopWatch {
+function watchLoop(metrics: Metrics, clock: Clock, periodMs: number, onPeriod: () => void): LoopWatch {
   const utilization = metrics.gauge('loop_utilization_ratio');
   const stoodStill = metrics.counter('stood_still_seconds_total');
   let last = performance.eventLoopUtilization();
@@ -61,6 +70,7 @@ function watchLoop(metrics: Metrics, clock: Clock, periodMs: number): LoopWatch 
   return new LoopWatch(clock, periodMs, sinceLast, (ratio, stoodStillMs) => {
     utilization.set(ratio);
     stoodStill.add(stoodStillMs / 1000);
+    onPeriod();
   });
 }
 

@@ -7,7 +7,6 @@
  */
 import { performance } from 'node:perf_hooks';
 
-const WINDOW_MS = 2000;
 const IDLE_SHARE_MAX = 0.1;
 const CPU_SHARE_MIN = 0.25;
 
@@ -21,13 +20,17 @@ function usageOfProcess(): Usage {
   return { idleMs: performance.eventLoopUtilization().idle, cpuMs: (user + system) / 1000 };
 }
 
-export function watchSaturation(nowMs = (): number => performance.now(), usage = usageOfProcess): () => boolean {
+export function watchSaturation(
+  windowMs: number,
+  nowMs = (): number => performance.now(),
+  usage = usageOfProcess,
+): () => boolean {
   let startMs = nowMs();
   let start = usage();
   let isSaturated = false;
   return () => {
     const elapsedMs = nowMs() - startMs;
-    if (elapsedMs < WINDOW_MS) return isSaturated;
+    if (elapsedMs < windowMs) return isSaturated;
     const end = usage();
     const hasRested = end.idleMs - start.idleMs > IDLE_SHARE_MAX * elapsedMs;
     isSaturated = !hasRested && end.cpuMs - start.cpuMs >= CPU_SHARE_MIN * elapsedMs;

@@ -54,7 +54,7 @@ export interface NodeObserver {
   /** This node has become the leader of the group. */
   onElected(group: GroupId, ballot: number, reason: string): void;
   onLayout(former: Layout, layout: Layout): void;
-  status(): Pick<NodeStatus, 'transactionAttempts' | 'vitals' | 'events' | 'redisPort'>;
+  status(): Pick<NodeStatus, 'transactionAttempts' | 'vitals' | 'events' | 'redisPort' | 'saturated'>;
 }
 
 /** Lists or disconnects the client connections that `viewer` may see. @internal */
