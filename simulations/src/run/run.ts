@@ -112,6 +112,8 @@ export interface Scenario {
   readonly seeds?: boolean;
   /** Whether `form` gives the cluster a single leader, as `kvorum cluster set leaders single` does. */
   readonly hasSingleLeader?: boolean;
+  /** Whether three founders choose their shape: one partition, with a single leader until a split. */
+  readonly hasDefaultShape?: boolean;
   /** Chooses the cluster's shape from the seed. It overrides the fields above. */
   shape?(random: RandomStream): Shape;
   /** The default duration, in simulated seconds. */
@@ -250,6 +252,7 @@ export class Run {
       protocols,
       adminHash: scenario.adminHash,
       partitions: shape.partitions ?? 4,
+      hasDefaultShape: scenario.hasDefaultShape === true && nodes === 3,
       replication: Math.min(shape.replication ?? 3, nodes),
       ...(scenario.seeds === true ? { seeds: nodes } : {}),
     });

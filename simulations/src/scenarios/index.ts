@@ -3,6 +3,7 @@ import { aimed } from './aimed.ts';
 import { busyMachine, distantNodes, formation, littleUnflushed, manyNodes, steadyLoad } from './calm.ts';
 import { chaos, chaosLearners } from './chaos.ts';
 import { chaosCoordination, chaosSingleLeader, chaosTransactions } from './chaos-coordination.ts';
+import { chaosDefaultShape } from './chaos-default-shape.ts';
 import { chaosElastic, chaosQuotas } from './chaos-elastic.ts';
 import { chaosSplits } from './chaos-splits.ts';
 import { coincidences } from './coincidences.ts';
@@ -107,6 +108,7 @@ export const scenarios: readonly Scenario[] = [
   chaosTransactions,
   chaosSingleLeader,
   ...chaosSplits,
+  ...chaosDefaultShape,
   ...disturbedSplits,
   contention,
   largeTransactions,

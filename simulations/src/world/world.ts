@@ -34,6 +34,8 @@ export interface WorldOptions {
   readonly hosts?: readonly string[] | undefined;
   /** The number of partitions at bootstrap. */
   readonly partitions: number;
+  /** Whether the nodes start without `--partitions`. `partitions` must then be the number that they choose. */
+  readonly hasDefaultShape?: boolean | undefined;
   readonly replication: number;
   /**
    * The number of nodes that `--seeds` names. All nodes then start with that flag. By default, the other nodes join the
@@ -560,7 +562,7 @@ export class World {
         address: machine.address,
         join: machine.join,
         ...this.#seeds(),
-        partitions: this.options.partitions,
+        partitions: this.options.hasDefaultShape ? undefined : this.options.partitions,
         replication: this.options.replication,
         ...(isOutsider(process) && { clusterSize: 1, replication: 1 }),
         settings: this.#settings,
