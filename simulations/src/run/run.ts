@@ -233,7 +233,9 @@ export class Run {
     this.hasLearners = protocol.hasLearners === true;
     const shape = scenario.shape?.(new RandomStream(options.seed, 'shape')) ?? scenario;
     const nodes = options.nodes ?? shape.nodes;
-    const limits = scenario.limits?.(new RandomStream(options.seed, 'limits'));
+    const ownLimits = scenario.limits?.(new RandomStream(options.seed, 'limits'));
+    // A scenario's small limits must apply as they are written, also with few partitions.
+    const limits = ownLimits && { ...ownLimits, sharesPerGroupMax: 1 };
     // Scenarios change nodes' addresses in quick succession, hence the short `claimRefusedMsMax`.
     const settings = settingsWith({
       limits: { flushBytes: FLUSH_BYTES, ...limits },

@@ -47,6 +47,7 @@ type SocketLimit =
   | `${'http' | 'redis'}${string}`;
 /** The limits that follow the memory budget of a process. */
 type MemoryLimit =
+  | 'sharesPerGroupMax'
   | 'retainedBytesPerNodeMax'
   | 'unwrittenBytesPerNodeMax'
   | 'keptReplyBytesPerNodeMax'

@@ -263,7 +263,7 @@ describe('under faults', () => {
     'a watch resets when the history has moved on at every member, and a mirror reports the differences',
     { tags: 'release' },
     async () => {
-      await using cluster = await startTestCluster({ nodes: 1, partitions: 2 });
+      await using cluster = await startTestCluster({ nodes: 1, partitions: 12 });
       const client = await cluster.connect();
       await client.cluster.setHistory({ bytes: 4 * 1024 * 1024 });
       await Promise.all([client.put('kept', '1'), client.put('gone', '1')]);

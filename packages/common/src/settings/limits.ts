@@ -124,7 +124,7 @@ export const defaultLimits = {
   /** Size of a value. */
   valueBytesMax: 1024 * 1024,
   /** Requests in flight on one client connection. Further ones are refused as `busy`. */
-  requestsPerConnectionMax: 8192,
+  requestsPerConnectionMax: 16_384,
   /** Commands in flight on one client connection. Further ones are refused as `busy`. */
   pendingBytesPerConnectionMax: 16 * 1024 * 1024,
   /** Commands in flight on all client connections of a node. Further ones are refused as `busy`. */
@@ -191,11 +191,16 @@ export const defaultLimits = {
   peerBacklogBytesMax: 32 * 1024 * 1024,
   /** Replicas that are copied to one node at a time. Further moves wait. */
   movesPerNodeMax: 2,
-  /** Undecided commands of one group. Further ones are refused as `busy`. */
+  /** Shares that one group gets of the limits below that are stated per share. Each of P partitions gets 12 / P. */
+  sharesPerGroupMax: 12,
+  /**
+   * Undecided commands of one group, per share. Several shares take at most half of `peerBacklogBytesMax`. Further
+   * commands are refused as `busy`.
+   */
   pendingBytesPerGroupMax: 4 * 1024 * 1024,
-  /** Undecided commands of one group, by count. */
+  /** Undecided commands of one group, by count and per share. */
   pendingCommandsPerGroupMax: 16_384,
-  /** Reads waiting in one group. Further ones are refused as `busy`. */
+  /** Reads waiting in one group, per share. Further ones are refused as `busy`. */
   pendingReadsPerGroupMax: 65_536,
   /** Values that a node reads in one turn of the event loop. */
   readBytesPerTurnMax: 2 * 1024 * 1024,
@@ -214,20 +219,20 @@ export const defaultLimits = {
   entryCommandsMax: 4096,
   /** Log entries in one consensus message. */
   messageEntryBytesMax: 2 * 1024 * 1024,
-  /** Accept messages in flight to one follower. */
+  /** Accept messages in flight to one follower, per share. */
   acceptsInFlightMax: 64,
   /** Data that one round of anti-entropy transfers under `last-writer-wins`. */
   repairBytesMax: 1024 * 1024,
   /** Size of one WAL segment, unless a single write is larger. */
   logSegmentBytes: 8 * 1024 * 1024,
   /**
-   * Applied log entries that a group keeps, so that a slow follower needs no replica snapshot. Trimming starts at twice
-   * this.
+   * Applied log entries that a group keeps per share, so that a slow follower needs no replica snapshot. Trimming
+   * starts at twice this.
    */
   retainedEntriesMax: 4096,
-  /** Applied log entries that a group keeps, by size. */
+  /** Applied log entries that a group keeps per share, by size. */
   retainedBytesMax: 2 * 1024 * 1024,
-  /** Applied log entries that all groups of a node keep. Each group has an equal share. */
+  /** Applied log entries that all groups of a node keep. Each partition gets an equal part. */
   retainedBytesPerNodeMax: 1024 * 1024 * 1024,
   /** Applied data at which a busy group flushes. A larger value makes writes cheaper and restarts slower. */
   flushBytes: 4 * 1024 * 1024,
@@ -274,8 +279,8 @@ export const defaultLimits = {
   /** The groups of all watches of one node, added up. Further watches are refused as `busy`. */
   subscriptionsPerNodeMax: 500_000,
   /**
-   * Memory for the change ring of one replica. A watch with an older cursor reads from the history, and is reset if no
-   * member has its changes.
+   * Memory for the change ring of one replica, per share. A watch with an older cursor reads from the history, and is
+   * reset if no member has its changes.
    */
   watchHistoryBytesPerGroupMax: 16 * 1024 * 1024,
   /** Memory for the change rings of all replicas of a node. The largest rings are trimmed first. */

@@ -96,6 +96,8 @@ export function limitsWithin(budgetBytes: number, isShort = false): Partial<Limi
     // Flushes begin well before writes are refused.
     flushBytesPerNode: (shares.unwritten * 3) / 16,
     flushBytes: shares.unwritten / 8,
+    // Four shares are the work that each of three leaders has with twelve partitions.
+    sharesPerGroupMax: 4 + 8 * scaleOf(budgetBytes),
     peerBacklogBytesMax: shares.peers,
     pendingBytesPerNodeMax: shares.commands * overdraft,
     pendingBytesPerConnectionMax: shares.commands,

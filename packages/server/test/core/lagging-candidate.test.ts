@@ -7,7 +7,12 @@ import { keyIn } from '@kvorum/test-support/core/values';
 const GROUP = 1;
 
 it('an elected replica that needs a snapshot lets another member lead', () => {
-  const limits = { retainedEntriesMax: 1, snapshotBytesPerSecond: 1000, snapshotChunkBytes: 1000 };
+  const limits = {
+    sharesPerGroupMax: 1,
+    retainedEntriesMax: 1,
+    snapshotBytesPerSecond: 1000,
+    snapshotChunkBytes: 1000,
+  };
   const cluster = MemoryCluster.form(3, { settings: settingsWith({ limits }) });
   const [lagging = 0, ...others] = cluster.layout.groups[GROUP]?.members ?? [];
   const leader = () => others.find((port) => cluster.server(port).running?.report().groups[GROUP]?.leading);

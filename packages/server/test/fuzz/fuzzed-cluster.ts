@@ -28,7 +28,9 @@ const GROUPS = [0, 1, 2];
 const STEPS = 100;
 const STEP_MS = 40;
 /** Small, so that a node that was down for a few steps needs a snapshot of several parts. */
-const settings = settingsWith({ limits: { retainedEntriesMax: 2, flushBytes: 1, snapshotChunkBytes: 64 } });
+const settings = settingsWith({
+  limits: { sharesPerGroupMax: 1, retainedEntriesMax: 2, flushBytes: 1, snapshotChunkBytes: 64 },
+});
 
 export type Attacker = 'clients' | 'peers';
 

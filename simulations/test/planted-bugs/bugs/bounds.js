@@ -95,7 +95,7 @@ export const boundBugs = [
     'limits',
     {
       at: 'Proposals.take',
-      find: 'if (this.#pendingCommands + this.#queueCommands >= pendingCommandsPerGroupMax)',
+      find: 'if (this.#pendingCommands + this.#queueCommands >= pendingCommandsMax)',
       replace: 'if (false)',
     },
     {

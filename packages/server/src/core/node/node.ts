@@ -168,6 +168,7 @@ export class NodeCore {
       () => this.#loop.schedule(),
       settings,
       { clock: ports.clock, requests: this.#measures.requests, metrics: this.#measures.metrics },
+      () => (local.knownLayout?.groups.length ?? Infinity) - 1,
     );
   }
 

@@ -59,7 +59,7 @@ export class Applier<T extends LogTypes> {
     this.#cuts = cuts;
     this.#duration = seat.metrics.histogram('stage_duration_seconds', { stage: 'apply' });
     this.#prefetcher = new Prefetcher(seat.stateStorage, seat.wake, true);
-    this.#lookAhead = new LookAhead(seat.stateStorage, log, state);
+    this.#lookAhead = new LookAhead(seat, log, state);
   }
 
   /** Whether the last call of `apply` spent its budget before it reached the last decided entry. */

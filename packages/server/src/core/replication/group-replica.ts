@@ -18,7 +18,7 @@ import type { LogState } from './applied-view.ts';
 import { AppliedView } from './applied-view.ts';
 import type { DecisionGate } from './decision-gate.ts';
 import { LogReplica } from './log-replica.ts';
-import { noServices } from './node-services.ts';
+import { logSeatOf } from './log-seat.ts';
 import type { DecisionLookUp, DirectAnswer } from './reads/direct-reader.ts';
 import type {
   AppliedState,
@@ -94,13 +94,12 @@ export class GroupReplica {
     this.hosts = seat.members;
     this.protocol = protocol;
     this.#host = host;
-    this.#replica = protocol.open(
-      extended(seat, {
-        wake: () => host.wake(seat.group),
-        awaited: (ticket: number) => this.#awaited(ticket),
-        budgetOf: (ticket: number) => this.#waiting.get(ticket)?.waiter.budget,
-      }),
-    );
+    const fullSeat = extended(seat, {
+      wake: () => host.wake(seat.group),
+      awaited: (ticket: number) => this.#awaited(ticket),
+      budgetOf: (ticket: number) => this.#waiting.get(ticket)?.waiter.budget,
+    });
+    this.#replica = protocol.open(fullSeat);
     const { applied } = this.#replica;
     this.#logReplica = this.#replica instanceof LogReplica ? (this.#replica as LogReplica<LogTypes>) : undefined;
     this.cuts = this.#logReplica?.cuts;
@@ -110,7 +109,7 @@ export class GroupReplica {
     this.intentWaits = coordination && new IntentWaits(coordination, seat, run);
     this.reservations =
       coordination &&
-      new Reservations(coordination, extended(noServices, seat), {
+      new Reservations(coordination, logSeatOf(fullSeat), {
         inFlight: () => [
           ...this.#waiting.values().map(({ request }) => request),
           ...(this.intentWaits?.requests ?? []),

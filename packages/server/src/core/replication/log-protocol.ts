@@ -13,7 +13,7 @@ import { CorruptRecord, decodeStored, UnknownFormat } from '../storage/storage-p
 import type { TimeStamp } from '../storage/time-stamp.ts';
 import { splitStamp, withStamp } from '../storage/time-stamp.ts';
 import { isTombstone } from '../storage/tombstone.ts';
-import type { ReplicaSeat } from './replication-protocol.ts';
+import type { LogSeat, ReplicaSeat } from './replication-protocol.ts';
 
 /** The name of a protocol, and the encoding of its hard state. */
 export interface HardStateFormat<H> {
@@ -51,21 +51,25 @@ export interface OpenedLog<T extends LogTypes> {
 }
 
 /** Starts the seat's log from what is on disk. Throws CorruptRecord or UnknownFormat. */
-export function openLog<T extends LogTypes>(
-  protocol: LogProtocol<T>,
-  seat: ReplicaSeat,
-  state: GroupState,
-): OpenedLog<T> {
+export function openLog<T extends LogTypes>(protocol: LogProtocol<T>, seat: LogSeat, state: GroupState): OpenedLog<T> {
   const { group, self, members, configuration = 0, settings, isLearner, incarnation } = seat;
-  const { messageEntryBytesMax, acceptsInFlightMax } = settings.limits;
+  const { messageEntryBytesMax } = settings.limits;
   const { stalledAcceptRoundsMax, quorumLostRoundsMax } = settings.timings;
+  const limits: LogLimits = {
+    messageEntryBytesMax,
+    stalledAcceptRoundsMax,
+    quorumLostRoundsMax,
+    get acceptsInFlightMax() {
+      return seat.limits.acceptsInFlightMax;
+    },
+  };
   const found = seat.logStorage.readLog(group);
   const stored = isTombstone(found) ? undefined : found;
   const log = protocol.create({
     self,
     members,
     established: configuration,
-    limits: { messageEntryBytesMax, acceptsInFlightMax, stalledAcceptRoundsMax, quorumLostRoundsMax },
+    limits,
     recovered: recoverLog(protocol, stored, state),
     learnerRun: isLearner ? incarnation : undefined,
   });

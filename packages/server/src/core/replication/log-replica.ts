@@ -29,8 +29,8 @@ import { HeldMessages } from './inputs/held-messages.ts';
 import type { LogProtocol, OpenedLog } from './log-protocol.ts';
 import { openLog, refusalOfLog } from './log-protocol.ts';
 import { compactionIndex } from './log-retention.ts';
+import { logSeatOf } from './log-seat.ts';
 import { logViewOf } from './log-view.ts';
-import { noServices } from './node-services.ts';
 import { PeerHeartbeats } from './inputs/peer-heartbeats.ts';
 import { checkEntry } from './inputs/peer-input.ts';
 import { NO_TICKET, Proposals } from './proposals.ts';
@@ -98,7 +98,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly #events: ReplicaEvent[] = [];
 
   constructor(protocol: LogProtocol<T>, given: ReplicaSeat) {
-    const seat = { ...noServices, ...given };
+    const seat = logSeatOf(given);
     const { group, settings, metrics, stateStorage, changes } = seat;
     this.#seat = seat;
     this.#protocol = protocol;
@@ -114,7 +114,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const suspendedMs = (): number => seat.suspendedMs() + this.#upgradeDowntime.countedMs;
     this.#time = new TickSchedule({ ...seat, suspendedMs }, this.#log, this.#state, this.cuts, stamp);
     this.credit = this.#time.credit;
-    this.#proposals = new Proposals(settings.limits, metrics, this.#arena, this.#time.expiryPacer);
+    this.#proposals = new Proposals(settings.limits, seat.limits, metrics, this.#arena, this.#time.expiryPacer);
     this.deferral = new Deferral(this.#log, this.#codec, () => this.#hasWaiters() || this.#time.hasImminentDeadline);
     this.#heartbeats = new PeerHeartbeats(this.#codec);
     this.#rounds = new RedundantRounds(settings.timings, {
@@ -315,8 +315,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
 
   #holdsBack(input: ReplicaInput, nowMs: number): boolean {
     if (input.type !== 'message' || input.from !== this.leader || !this.#isLagging(nowMs)) return false;
-    const { settings, hostedGroups } = this.#seat;
-    this.#heldMessages.add(input, settings.limits.unwrittenBytesPerNodeMax / hostedGroups() / 2);
+    this.#heldMessages.add(input, this.#seat.limits);
     return true;
   }
 
@@ -617,8 +616,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   /** Compacts the log after a flush of the applied state. */
   #compact(retainFrom: number, dropsBelow: number): void {
     const { durableIndex } = this.#state;
-    const { settings, hostedGroups } = this.#seat;
-    let index = compactionIndex(this.#log, durableIndex, retainFrom, settings.limits, hostedGroups());
+    let index = compactionIndex(this.#log, durableIndex, retainFrom, this.#seat.limits);
     if ((index ?? this.#log.compactedIndex) < dropsBelow && dropsBelow <= Math.min(durableIndex, retainFrom))
       index = dropsBelow;
     if (index === undefined) return;

@@ -5,32 +5,23 @@
  * Stateless. Invariants: an entry is dropped only after its effects are durable in the applied state; the entries that
  * follow a snapshot in flight are kept until the log exceeds `retainedForSnapshotBytesMax`.
  */
-import type { Limits } from '@kvorum/common';
 import type { LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import { entryBytes } from '@kvorum/consensus';
-
-/**
- * The tail keeps at most one entry per this many bytes of its share, because an entry takes memory besides its payload.
- */
-const BYTES_PER_ENTRY = 512;
+import type { GroupLimits } from '../support/group-limits.ts';
 
 /**
  * Returns the index below which the log should be compacted, or undefined to leave it as it is.
  *
  * @param durableIndex - The number of entries whose effects are on disk.
  * @param retainFrom - The first entry that the receiver of a snapshot in flight will need.
- * @param groups - The number of logs that share `retainedBytesPerNodeMax`.
  */
 export function compactionIndex<T extends LogTypes>(
   log: ReplicatedLog<T>,
   durableIndex: number,
   retainFrom: number,
-  limits: Limits,
-  groups = 1,
+  limits: GroupLimits,
 ): number | undefined {
-  const shareBytes = limits.retainedBytesPerNodeMax / groups / 2;
-  const retainedBytesMax = Math.min(limits.retainedBytesMax, shareBytes);
-  const retainedEntriesMax = Math.min(limits.retainedEntriesMax, shareBytes / BYTES_PER_ENTRY);
+  const { retainedBytesMax, retainedEntriesMax } = limits;
   // Without these entries, the receiver would need another snapshot as soon as it has installed this one.
   const pinnedFrom = log.logBytes > limits.retainedForSnapshotBytesMax ? Infinity : retainFrom;
   const limit = Math.min(durableIndex, pinnedFrom);

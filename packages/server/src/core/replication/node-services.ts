@@ -8,10 +8,11 @@ import type { TimeMessage } from '../messages/time-protocol.ts';
 import type { EntryHeader } from '../state/batch.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
 import { unwatched } from '../state/change-sink.ts';
+import type { GroupCounts } from '../support/group-limits.ts';
 import type { ReadScheduler } from './reads/read-scheduler.ts';
 import type { WorkBudget } from './work-budget.ts';
 
-export interface NodeServices {
+export interface NodeServices extends GroupCounts {
   /** Takes the changes of the applied state. */
   readonly changes: ChangeSink;
   /** Whether something on this node follows the applied state, so that a follower must apply entries at once. */
@@ -51,8 +52,6 @@ export interface NodeServices {
   readonly isPreparingSplit: () => boolean;
   /** Whether the replica may install a replica snapshot that has passed this higher number of splits. */
   readonly maySkipTo: (splits: number) => boolean;
-  /** The number of replicas that share the node's memory. */
-  readonly hostedGroups: () => number;
   /** The memory of the keys that large transactions hold in all groups. @internal */
   readonly keyHolds?: { bytes: number };
   /** Spreads costly entries of the node's groups over turns. */
@@ -82,6 +81,7 @@ export const noServices: NodeServices = {
   prepareCut: () => false,
   isPreparingSplit: () => false,
   maySkipTo: () => true,
+  partitions: () => Infinity,
   hostedGroups: () => 1,
   workBudget: { postpones: () => false, charge: () => undefined, costMs: 0, onRequest: () => undefined, isIdle: false },
 };

@@ -11,6 +11,7 @@ import type { Elapsed, LoggedCommand, EntryHeader } from '../state/batch.ts';
 import { encodeBatch, loggedBytes, loggedCount } from '../state/batch.ts';
 import type { CutCommand } from '../state/cut-command.ts';
 import { isBareRenewal } from '../state/leases/renewal-forecast.ts';
+import type { GroupLimits } from '../support/group-limits.ts';
 import type { ExpiryPacer } from './ticks/expiry-pacer.ts';
 
 /** An entry to append to the log. */
@@ -42,6 +43,7 @@ export const noTime: Elapsed = { elapsedMs: 0, outageMs: 0 };
 
 export class Proposals {
   readonly #limits: Limits;
+  readonly #groupLimits: GroupLimits;
   readonly #arena: Arena;
   readonly #pacer: ExpiryPacer;
   readonly #replication: Histogram;
@@ -57,10 +59,11 @@ export class Proposals {
   #pendingCommands = 0;
 
   /** `arena` holds the payloads of the group's entries. */
-  constructor(limits: Limits, metrics: Metrics, arena: Arena, pacer: ExpiryPacer) {
+  constructor(limits: Limits, groupLimits: GroupLimits, metrics: Metrics, arena: Arena, pacer: ExpiryPacer) {
     this.#pacer = pacer;
     this.#arena = arena;
     this.#limits = limits;
+    this.#groupLimits = groupLimits;
     this.#replication = metrics.histogram('stage_duration_seconds', { stage: 'replicate' });
   }
 
@@ -80,9 +83,9 @@ export class Proposals {
    */
   take(ticket: number, command: LoggedCommand): boolean {
     const bytes = loggedBytes(command);
-    const { pendingBytesPerGroupMax, pendingCommandsPerGroupMax } = this.#limits;
-    if (this.#pendingBytes + this.#queueBytes + bytes > pendingBytesPerGroupMax) return false;
-    if (this.#pendingCommands + this.#queueCommands >= pendingCommandsPerGroupMax) return false;
+    const { pendingBytesMax, pendingCommandsMax } = this.#groupLimits;
+    if (this.#pendingBytes + this.#queueBytes + bytes > pendingBytesMax) return false;
+    if (this.#pendingCommands + this.#queueCommands >= pendingCommandsMax) return false;
     this.#queue.push({ ticket, command });
     this.#queueBytes += bytes;
     this.#queueCommands += loggedCount(command);

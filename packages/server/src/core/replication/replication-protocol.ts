@@ -29,6 +29,7 @@ import type { Ballot, Configuration, Entry, Term } from '@kvorum/consensus';
 import type { StateMachineFactory } from '../state/state-machine.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, LogWrite, ReplicatedLogStorage, StateRecord } from '../storage/storage-ports.ts';
+import type { GroupLimits } from '../support/group-limits.ts';
 import type { NodeServices } from './node-services.ts';
 
 /**
@@ -144,7 +145,7 @@ export interface ReplicaSeat {
 }
 
 /** The `ReplicaSeat` with all node services, as the parts of a log replica receive it. @internal */
-export type LogSeat = ReplicaSeat & NodeServices;
+export type LogSeat = ReplicaSeat & NodeServices & { readonly limits: GroupLimits };
 
 export type ReplicaInput =
   /** A request to serve. `ticket` is returned with the outcome, in this step or a later one. */

@@ -9,6 +9,7 @@
 import type { ExecuteRequest, GroupId } from '@kvorum/common';
 import type { Holder } from '@kvorum/common/internal';
 import { Holdings } from '@kvorum/common/internal';
+import type { GroupLimits } from '../support/group-limits.ts';
 
 /** How long a refusal is remembered. A refused client retries well within this time. */
 const MEMORY_MS = 1000;
@@ -20,11 +21,11 @@ interface BusyGroup {
 }
 
 export class BusyGroups {
-  readonly #bytesMax: number;
+  readonly #limits: GroupLimits;
   readonly #groups = new Map<GroupId, BusyGroup>();
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+  constructor(limits: GroupLimits) {
+    this.#limits = limits;
   }
 
   /** Returns false if the request must leave room for another client. Otherwise `onAnswered` must follow. */
@@ -35,7 +36,7 @@ export class BusyGroups {
     if (group.waiter !== undefined && nowMs - group.waiter.refusedMs > MEMORY_MS) group.waiter = undefined;
     const { inFlight, waiter } = group;
     const bytes = request.commands.weight;
-    const isInTheWay = waiter !== undefined && inFlight.total + bytes + waiter.bytes > this.#bytesMax;
+    const isInTheWay = waiter !== undefined && inFlight.total + bytes + waiter.bytes > this.#limits.pendingBytesMax;
     if (isInTheWay && inFlight.holdsMore(holder, waiter.holder)) return false;
     inFlight.set(request, holder, bytes);
     return true;

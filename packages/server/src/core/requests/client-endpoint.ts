@@ -21,6 +21,7 @@ import type {
 import { Arena, CREDIT_BYTES_MAX, DecodeError, decodeRequests, operationsIn, RETRY_AFTER_MS_MAX } from '@kvorum/common';
 import { Holdings } from '@kvorum/common/internal';
 import { refusal } from '../messages/replies.ts';
+import { GroupLimits } from '../support/group-limits.ts';
 import type { LinkHost, Stream } from './client-link.ts';
 import { ClientLink } from './client-link.ts';
 import { BusyGroups } from './busy-groups.ts';
@@ -64,8 +65,14 @@ export class ClientEndpoint {
   /** The duration of the last served request. It estimates when a client that gets `busy` should retry. */
   #servedInMs = 0;
 
-  /** `schedule` must cause `flush` to be called at the end of the turn. */
-  constructor(handler: RequestHandler, schedule: () => void, settings: Settings, measures: ClientEndpointMeasures) {
+  /** `schedule` must cause `flush` to be called at the end of the turn. For `partitions`, see `GroupCounts`. */
+  constructor(
+    handler: RequestHandler,
+    schedule: () => void,
+    settings: Settings,
+    measures: ClientEndpointMeasures,
+    partitions = () => Infinity,
+  ) {
     const { clock, metrics } = measures;
     const pacer = new ReadPacer({ clock, metrics, schedule }, settings);
     this.#handler = handler;
@@ -73,7 +80,7 @@ export class ClientEndpoint {
     this.#limits = settings.limits;
     this.#measures = measures;
     this.#pacer = pacer;
-    this.#busyGroups = new BusyGroups(settings.limits.pendingBytesPerGroupMax);
+    this.#busyGroups = new BusyGroups(new GroupLimits(settings.limits, { partitions }));
     this.#linkHost = {
       backlogBytesMax: settings.limits.clientBacklogBytesMax,
       pushBacklogBytesMax: settings.limits.watchBacklogBytesMax,

@@ -4,9 +4,9 @@ import type { DiskSpace } from './storage-ports.ts';
 /**
  * Lowers the limits on log entries and unflushed state, so that the WAL cannot fill a small volume: no delete would
  * free that space. The log limits follow the free space, because a follower that falls behind the log needs a replica
- * snapshot, which takes more space still.
+ * snapshot, which takes more space still. `shares` counts the multiples of `retainedBytesMax` that all groups keep.
  */
-export function fitToVolume(settings: Settings, space: DiskSpace | undefined, groups: () => number): Settings {
+export function fitToVolume(settings: Settings, space: DiskSpace | undefined, shares: () => number): Settings {
   if (space === undefined) return settings;
   const { limits } = settings;
   const atMost = (bytes: number, shareOfVolume: number, shareOfHeadroom = 0): number => {
@@ -14,7 +14,7 @@ export function fitToVolume(settings: Settings, space: DiskSpace | undefined, gr
     return Math.min(bytes, Math.ceil(Math.max(shareOfVolume * space.totalBytes, ofHeadroom)));
   };
   const getters: Record<string, () => number> = {
-    retainedBytesMax: () => atMost(limits.retainedBytesMax, 1 / 128 / groups(), 1 / 4 / groups()),
+    retainedBytesMax: () => atMost(limits.retainedBytesMax, 1 / 128 / shares(), 1 / 4 / shares()),
     retainedForSnapshotBytesMax: () => atMost(limits.retainedForSnapshotBytesMax, 1 / 16, 1 / 4),
   };
   const values = {

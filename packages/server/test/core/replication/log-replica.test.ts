@@ -8,7 +8,7 @@ import {
   settingsWith,
   Writer,
 } from '@kvorum/common';
-import type { Effects, Entry, Input, LogTypes, ReplicatedLog } from '@kvorum/consensus';
+import type { Effects, Entry, Input, LogLimits, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import { entryBytes, InvariantViolation } from '@kvorum/consensus';
 import { MemoryLogStorage } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
@@ -98,12 +98,15 @@ class Rig {
       writeProof: writeText,
       readProof: readText,
     },
-    create: ({ recovered }) => {
+    create: ({ recovered, limits }) => {
+      this.logLimits = limits;
       this.recovered = recovered;
       return this.log;
     },
   };
   recovered: Parameters<LogProtocol<TextTypes>['create']>[0]['recovered'];
+  logLimits: LogLimits | undefined;
+  partitions = 12;
   readonly settings: Settings;
   replica: LogReplica<TextTypes>;
   readonly metrics = new MetricsRegistry();
@@ -137,6 +140,7 @@ class Rig {
         clock,
         awaited,
         budgetOf,
+        partitions: () => this.partitions,
         wake: () => (this.wakes += 1),
       }),
     );
@@ -803,6 +807,31 @@ describe('a read that needs no leader', () => {
   });
 });
 
+describe('the only partition, until a split', () => {
+  it.each([
+    ['undecided commands', { pendingCommandsPerGroupMax: 1 }, (rig: Rig) => rig.put('a')],
+    [
+      'undecided bytes',
+      { valueBytesMax: 4000, keyBytesMax: 1, pendingBytesPerGroupMax: 10_000 },
+      (rig: Rig) => rig.put('a'.repeat(9500)),
+    ],
+    ['reads', { pendingReadsPerGroupMax: 1 }, (rig: Rig) => rig.read()],
+  ])('admits the %s of twelve partitions', (_what, limits, request) => {
+    const refusedOf13 = (partitions: number): number => {
+      const rig = new Rig(limits).lead();
+      rig.partitions = partitions;
+      return replies(rig.step(...Array.from({ length: 13 }, () => request(rig)))).length;
+    };
+    expect([1, 4, 12, 24].map(refusedOf13)).toEqual([1, 10, 12, 12]);
+  });
+
+  it('has the accepts in flight of twelve partitions', () => {
+    const rig = new Rig();
+    const windowWith = (partitions: number) => Object.assign(rig, { partitions }).logLimits?.acceptsInFlightMax;
+    expect([1, 4, 12, 24].map(windowWith)).toEqual([768, 192, 64, 64]);
+  });
+});
+
 describe('on a slow disk', () => {
   const execute = (session: number, command) => {
     const commands = encodeCommands([{ sequence: 1, command }]);
@@ -879,6 +908,33 @@ describe('on a slow disk', () => {
     rig.stateStorage.load('a');
     rig.step();
     expect([rig.replica.applied.index, rig.wakes, rig.stateStorage.waits]).toEqual([3, 1, []]);
+  });
+
+  it.each([
+    [12, 64],
+    [1, 768],
+  ])('one of %d partitions loads %d entries at once', (partitions, entries) => {
+    const rig = Object.assign(follower(...Array.from({ length: 800 }, (_, key) => String(key))), { partitions });
+    rig.step();
+    expect(rig.stateStorage.loading).toHaveLength(entries);
+  });
+
+  it('the only partition holds the cold writes of twelve', () => {
+    const rig = Object.assign(coldRig({ pendingCommandsPerGroupMax: 1 }).lead(), { partitions: 1 });
+    const writes = Array.from({ length: 13 }, (_, place) => rig.request(execute(place + 1, add('a', 1n))));
+    expect(replies(rig.step(...writes))).toEqual([[13, 'busy']]);
+  });
+
+  it('a lagging follower of the only partition holds a whole window of accepts', () => {
+    const rig = Object.assign(follower('a'), { partitions: 1 });
+    const message = { type: 'message', from: 2, body: new Writer().text('late').finish() } as const;
+    rig.step();
+    rig.nowMs = 501;
+    rig.step(...Array.from({ length: 768 }, () => message));
+    rig.stateStorage.load();
+    rig.step();
+    rig.step();
+    expect(inputsOf(rig, 'message')).toHaveLength(768);
   });
 
   it('a lagging follower delays the messages of its leader only, and keeps a bounded number', () => {

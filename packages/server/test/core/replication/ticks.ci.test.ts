@@ -199,7 +199,7 @@ it('after a restart of all nodes, a TTL has counted the downtime, and a lease re
 });
 
 it('timers, leases and locks move to another node in a snapshot', () => {
-  const limits = { retainedEntriesMax: 1 };
+  const limits = { sharesPerGroupMax: 1, retainedEntriesMax: 1 };
   const rig = new Rig({ settings: settingsWith({ limits }) });
   const startMs = rig.nowMs;
   rig.run(lock('l', 1, { ttlMs: 20_000 }), lock('l', 2, { ttlMs: 60_000 }), putWith('leased', leased(1)));

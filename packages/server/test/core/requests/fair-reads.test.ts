@@ -43,7 +43,7 @@ it('gives a token no more time for reading more groups', () => {
 });
 
 it('admits a modest token to a group that is full of parked reads', () => {
-  const { cluster, replies, scan } = rigOf(1, { pendingReadsPerGroupMax: 20 });
+  const { cluster, replies, scan } = rigOf(1, { sharesPerGroupMax: 1, pendingReadsPerGroupMax: 20 });
   scan('greedy', 20);
   cluster.clock.defer(() => {
     scan('greedy', 20);

@@ -16,6 +16,7 @@ import {
 } from '@kvorum/test-support/core/rig';
 import { b, put } from '@kvorum/test-support/core/values';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { GroupLimits } from '../../../src/core/support/group-limits.ts';
 import { Reservations } from '../../../src/core/replication/admission/reservations.ts';
 import { checkedStep } from '../../../src/core/replication/checked-step.ts';
 import { EntryContext } from '../../../src/core/state/entry-context.ts';
@@ -175,7 +176,11 @@ describe('a group with a session, a held lock and an intent on a leased key', ()
 
 describe('a leader with an active reservation', () => {
   function open() {
-    const seat = { clock: { monotonicMs: () => 0 }, settings: defaultSettings, hostedGroups: () => 1 };
+    const seat = {
+      clock: { monotonicMs: () => 0 },
+      settings: defaultSettings,
+      limits: new GroupLimits(defaultSettings.limits),
+    };
     const host = { inFlight: () => [], pass: vi.fn(), served: vi.fn(), wake: vi.fn() };
     const reservations = new Reservations(new Rig().state.coordination, seat, host);
     const reserve = (reservation, key) => {

@@ -5,6 +5,7 @@
  * so a busy group never evicts the short history of a quiet one.
  */
 import type { Gauge, Limits } from '@kvorum/common';
+import { GroupLimits } from '../../support/group-limits.ts';
 import type { ChangeRing } from './change-ring.ts';
 
 /** Trimming to this share of the node's limit makes the pass over all rings rare. */
@@ -13,19 +14,21 @@ const EVENTS_SHARE = 7 / 8;
 
 export class RingBudget {
   readonly #limits: Limits;
+  readonly #groupLimits: GroupLimits;
   readonly #gauge: Gauge;
   readonly #charged = new Map<ChangeRing, number>();
   #bytes = 0;
 
-  constructor(limits: Limits, gauge: Gauge) {
+  constructor(limits: Limits, partitions: () => number, gauge: Gauge) {
     this.#limits = limits;
+    this.#groupLimits = new GroupLimits(limits, { partitions });
     this.#gauge = gauge;
   }
 
   /** To be called after the ring has changed. The ring may use `share` of the limit for a group. */
   charge(ring: ChangeRing, share = 1): void {
-    const { watchHistoryBytesPerGroupMax, watchHistoryBytesPerNodeMax } = this.#limits;
-    this.#trim(ring, share * watchHistoryBytesPerGroupMax);
+    const { watchHistoryBytesPerNodeMax } = this.#limits;
+    this.#trim(ring, share * this.#groupLimits.ringBytesMax);
     if (this.#bytes > watchHistoryBytesPerNodeMax) this.#share(watchHistoryBytesPerNodeMax * LOW_WATER_SHARE);
     this.#gauge.set(this.#bytes);
   }

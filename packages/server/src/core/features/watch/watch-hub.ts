@@ -101,7 +101,8 @@ export class WatchHub implements WatchOwner {
   constructor(host: WatchHost) {
     const { metrics, settings } = host;
     this.#host = host;
-    this.#budget = new RingBudget(settings.limits, metrics.gauge('watch_history_bytes'));
+    const partitions = (): number => host.layout().groups.length - 1;
+    this.#budget = new RingBudget(settings.limits, partitions, metrics.gauge('watch_history_bytes'));
     this.#open = metrics.gauge('watches');
     this.#sentChanges = metrics.counter('watch_changes_sent_total');
   }

@@ -13,6 +13,7 @@ import { removalOf } from '../../layout/roster.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { Exports } from '../../requests/exports.ts';
 import type { Router } from '../../requests/router.ts';
+import { GroupLimits } from '../../support/group-limits.ts';
 import { fitToVolume } from '../../storage/fit-to-volume.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import type { MemberParts } from './member-parts.ts';
@@ -37,7 +38,8 @@ export class HostedGroups implements Member {
    * Reads the logs and states of the groups. Throws CorruptRecord, UnknownFormat or UnknownProtocol if one is unusable.
    */
   constructor(ports: HostPorts, loop: NodeLoop, options: HostOptions) {
-    const settings = fitToVolume(options.settings, ports.logStorage.space, () => this.layout.groups.length);
+    const limits = new GroupLimits(options.settings.limits, { partitions: () => this.layout.groups.length - 1 });
+    const settings = fitToVolume(options.settings, ports.logStorage.space, () => limits.allShares);
     this.self = options.self;
     this.#ports = ports;
     this.#options = { ...options, settings };

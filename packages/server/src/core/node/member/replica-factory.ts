@@ -65,7 +65,7 @@ export class ReplicaFactory {
   create(layout: GroupLayout): GroupReplica {
     const { self, settings, protocols, incarnation, createMachine, measures } = this.#options;
     const { logStorage, stateStorage, clock, logger } = this.#ports;
-    const { loop, events, liveness, learning, watches, diskGuard, balancer } = this.#host;
+    const { replicas, loop, events, liveness, learning, watches, diskGuard, balancer } = this.#host;
     const { metrics } = measures;
     const protocol = protocols.get(layout.protocol);
     if (protocol === undefined) throw new UnknownProtocol(layout, protocols.keys());
@@ -85,6 +85,8 @@ export class ReplicaFactory {
       open({
         ...budgets,
         changes,
+        partitions: () => this.#host.layout().groups.length - 1,
+        hostedGroups: () => Math.max(1, replicas.size - (replicas.has(METADATA_GROUP) ? 1 : 0)),
         isObserved: () => watches.isWatched(group),
         shouldPaceExpiry: () => diskGuard.shouldPaceDeletes(group),
         spareForHistory: () => diskGuard.spareForHistory(group),

@@ -5,7 +5,6 @@
  * State: a queue of held writes per session. Invariants: the writes of a session leave in the order in which they came;
  * the held writes stay within the limits on pending commands.
  */
-import type { Limits } from '@kvorum/common';
 import type { LoggedCommand } from '../../state/batch.ts';
 import { loggedBytes, loggedCount } from '../../state/batch.ts';
 import type { GroupState } from '../../state/group-state.ts';
@@ -23,7 +22,6 @@ interface Held {
 
 export class ColdWrites {
   readonly #seat: StageSeat;
-  readonly #limits: Limits;
   readonly #state: GroupState;
   readonly #onWarm: (ticket: number, command: LoggedCommand) => void;
   readonly #queues = new Map<number, Held[]>();
@@ -33,7 +31,6 @@ export class ColdWrites {
 
   constructor(seat: StageSeat, state: GroupState, onWarm: (ticket: number, command: LoggedCommand) => void) {
     this.#seat = seat;
-    this.#limits = seat.settings.limits;
     this.#state = state;
     this.#onWarm = onWarm;
   }
@@ -49,8 +46,8 @@ export class ColdWrites {
       this.#onWarm(ticket, command);
       return true;
     }
-    const { pendingBytesPerGroupMax, pendingCommandsPerGroupMax } = this.#limits;
-    if (this.#bytes >= pendingBytesPerGroupMax || this.#commands >= pendingCommandsPerGroupMax) return false;
+    const { pendingBytesMax, pendingCommandsMax } = this.#seat.limits;
+    if (this.#bytes >= pendingBytesMax || this.#commands >= pendingCommandsMax) return false;
     // Writes without a session have no order.
     const queue = command.session || -ticket;
     const prefetcher = new Prefetcher(this.#seat.stateStorage, () => {

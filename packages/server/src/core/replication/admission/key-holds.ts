@@ -6,6 +6,7 @@
  * keys beyond it are not held.
  */
 import type { Locks } from '../../state/intents/lock-set.ts';
+import type { GroupLimits } from '../../support/group-limits.ts';
 
 interface Hold {
   readonly keys: Set<string>;
@@ -17,16 +18,19 @@ interface Hold {
 /** How long one request prolongs a hold, and how long all may. */
 const HOLD_MS = 3000;
 const HOLD_MS_MAX = 120_000;
+/** The most holds, per share (group-limits.ts). */
 const HOLDS_MAX = 64;
 /** The approximate memory of a key, besides its name. */
 const KEY_BYTES = 64;
 
 export class KeyHolds {
   readonly #holds = new Map<string, Hold>();
+  readonly #limits: GroupLimits;
   readonly #node: { bytes: number };
 
   /** `node` has the size of the holds of all groups. */
-  constructor(node: { bytes: number }) {
+  constructor(limits: GroupLimits, node: { bytes: number }) {
+    this.#limits = limits;
     this.#node = node;
   }
 
@@ -36,7 +40,7 @@ export class KeyHolds {
 
   /** Returns when the hold ends; undefined if there is none. */
   prolong(name: string, keys: readonly string[], nowMs: number, bytesMax: number): number | undefined {
-    if (!this.#holds.has(name) && (keys.length === 0 || this.size === HOLDS_MAX)) return undefined;
+    if (!this.#holds.has(name) && (keys.length === 0 || this.size >= this.#limits.share(HOLDS_MAX))) return undefined;
     const hold = this.#holds.get(name) ?? { keys: new Set(), startMs: nowMs, endsAtMs: 0, bytes: 0 };
     this.#holds.set(name, hold);
     for (const key of keys) {

@@ -13,6 +13,7 @@
 import { RESERVATION_MS } from '@kvorum/common/internal';
 import type { NamedLocks } from '../../state/intents/lock-set.ts';
 import { LockUnion } from '../../state/intents/lock-set.ts';
+import type { GroupLimits } from '../../support/group-limits.ts';
 
 interface Gap {
   readonly locks: NamedLocks;
@@ -26,6 +27,7 @@ interface Gap {
 const RETRY_MS = 50;
 /** The longest gap of rule 2, which is the longest pause of a client's `transaction()`. */
 const LOSER_GAP_MS_MAX = 1000;
+/** The most gaps, and likewise recorded losses, per share (group-limits.ts). */
 const ENTRIES_MAX = 1024;
 
 export class ReservationGaps {
@@ -33,9 +35,8 @@ export class ReservationGaps {
   readonly #losses = new Map<string, number>();
   readonly #entriesMax: () => number;
 
-  /** `affordable` limits the number of gaps, and that of recorded losses. */
-  constructor(affordable: () => number) {
-    this.#entriesMax = () => Math.min(ENTRIES_MAX, affordable());
+  constructor(limits: GroupLimits, keyBytesMax: number) {
+    this.#entriesMax = () => Math.min(limits.share(ENTRIES_MAX), limits.reservationBytesMax / keyBytesMax);
   }
 
   get size(): number {

@@ -49,7 +49,7 @@ export interface ReservationHost {
   wake(): void;
 }
 
-type Seat = Pick<StageSeat, 'clock' | 'settings' | 'hostedGroups' | 'keyHolds'>;
+type Seat = Pick<StageSeat, 'clock' | 'settings' | 'limits' | 'keyHolds'>;
 
 interface Reservation {
   readonly locks: NamedLocks;
@@ -87,8 +87,10 @@ const RENEWALS_MS_MAX = 5000;
 const WAIT_MS_MAX = 950;
 /** The longest wait of a prepare. Most reservations end sooner. */
 const BRIEF_MS = 50;
-/** Bounds the work of `advance`. The reservation that reaches it is the last to be admitted. */
+/** The size of the reservations, per share (group-limits.ts). The one that reaches it is the last to be admitted. */
 const RESERVED_BYTES_MAX = 1024 * 1024;
+/** Each new reservation visits all others, so their number does not grow with the shares. */
+const RESERVATIONS_MAX = 16_384;
 const SESSION_SHARE = 1 / 4;
 
 const IN_CONFLICT = refusal(CONFLICT.code, CONFLICT.message);
@@ -101,7 +103,7 @@ export class Reservations {
   readonly #host: ReservationHost;
   /** The reservations, keyed by principal and id. */
   readonly #reservations = new Map<string, Reservation>();
-  readonly #gaps = new ReservationGaps(() => this.#memoryShare() / this.#seat.settings.limits.keyBytesMax);
+  readonly #gaps: ReservationGaps;
   readonly #holds: KeyHolds;
   #writes: Write[] = [];
   #writeBytes = 0;
@@ -114,19 +116,12 @@ export class Reservations {
     this.#state = state;
     this.#seat = seat;
     this.#host = host;
-    this.#holds = new KeyHolds(seat.keyHolds ?? { bytes: 0 });
+    this.#gaps = new ReservationGaps(seat.limits, seat.settings.limits.keyBytesMax);
+    this.#holds = new KeyHolds(seat.limits, seat.keyHolds ?? { bytes: 0 });
   }
 
   get isEmpty(): boolean {
     return this.#reservations.size + this.#writes.length + this.#gaps.size + this.#holds.size === 0;
-  }
-
-  /**
-   * The group's share of the node's memory for commands. A reservation outlives its request, so the client endpoint
-   * does not count it.
-   */
-  #memoryShare(): number {
-    return this.#seat.settings.limits.pendingBytesPerNodeMax / this.#seat.hostedGroups();
   }
 
   /** Returns false if the request concerns no reservation, and may pass. */
@@ -239,11 +234,14 @@ export class Reservations {
 
   /** Returns whether another reservation fits. At a limit, it first drops the queued ones that have no request. */
   #makeRoom(session: number, bytes: number): boolean {
-    const bytesMax = Math.min(RESERVED_BYTES_MAX, this.#memoryShare() - bytes);
+    const { limits } = this.#seat;
+    const bytesMax = Math.min(limits.share(RESERVED_BYTES_MAX), limits.reservationBytesMax - bytes);
+    const isBelow = (fraction: number, reservations: readonly Reservation[]): boolean =>
+      reservations.length < fraction * RESERVATIONS_MAX && bytesOf(reservations) < fraction * bytesMax;
     const hasRoom = (): boolean => {
       const all = [...this.#reservations.values()];
       const own = all.filter((each) => each.session === session);
-      return bytesOf(all) < bytesMax && bytesOf(own) < bytesMax * SESSION_SHARE;
+      return isBelow(1, all) && isBelow(SESSION_SHARE, own);
     };
     if (hasRoom()) return true;
     for (const [name, { state, poll }] of this.#reservations)
@@ -280,8 +278,7 @@ export class Reservations {
     )
       waiter.reply(IN_CONFLICT);
     else if (isBlocked.includes(false)) this.#host.pass(...refusePart(request, waiter, isBlocked, WAITS));
-    else if (this.#writeBytes >= this.#seat.settings.limits.pendingBytesPerGroupMax)
-      waiter.reply(refusal(WAITS.code, WAITS.message));
+    else if (this.#writeBytes >= this.#seat.limits.pendingBytesMax) waiter.reply(refusal(WAITS.code, WAITS.message));
     else {
       mark('waited-for-reservation');
       for (const key of new Set(commands.flatMap(conditionallyWrittenBy)))

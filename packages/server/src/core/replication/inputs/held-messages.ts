@@ -6,13 +6,14 @@
  * State: the delayed messages, in order.
  */
 import { mark } from '../../support/marks.ts';
+import type { GroupLimits } from '../../support/group-limits.ts';
 import type { ReplicaInput } from '../replication-protocol.ts';
 
 type Message = Extract<ReplicaInput, { type: 'message' }>;
 
 /**
- * The most messages that are held. Further messages, and those beyond the group's share of memory, are dropped, and the
- * leader sends their entries again.
+ * The most messages that are held, per share (group-limits.ts). Further messages, and those beyond the group's memory,
+ * are dropped, and the leader sends their entries again.
  */
 const MESSAGES_MAX = 256;
 const NONE: readonly never[] = [];
@@ -21,9 +22,9 @@ export class HeldMessages {
   readonly #messages: Message[] = [];
   #bytes = 0;
 
-  add(message: Message, bytesMax: number): void {
+  add(message: Message, limits: GroupLimits): void {
     mark('follower-waits-for-reads');
-    if (this.#messages.length >= MESSAGES_MAX || this.#bytes >= bytesMax) return;
+    if (this.#messages.length >= limits.share(MESSAGES_MAX) || this.#bytes >= limits.heldMessageBytesMax) return;
     this.#messages.push(message);
     this.#bytes += message.body.length;
   }

@@ -8,7 +8,7 @@
  * State: the open batch, batches that await their read index, confirmed batches, local reads, and reads that wait for a
  * tick or a snapshot.
  * Invariants: a read is never served from a state older than its read index or minimum revision, or from one with other
- * splits; an admitted read counts against `pendingReadsPerGroupMax` until it finishes, which it does once; a read whose
+ * splits; an admitted read counts against `pendingReadsMax` until it finishes, which it does once; a read whose
  * destination is over budget is refused without being read.
  */
 import type {
@@ -226,7 +226,7 @@ export class ReadQueue {
 
   /** Counts the read as pending, or refuses it and returns false if the queue is full. */
   #admit(ticket: number, operations: number): boolean {
-    const filled = this.#pendingOperations / this.#limits.pendingReadsPerGroupMax;
+    const filled = this.#pendingOperations / this.#seat.limits.pendingReadsMax;
     if (filled < 1 || filled < this.#scheduler.overdraft(this.#claimOf({ ticket, operations }))) {
       this.#pendingOperations += operations;
       return true;

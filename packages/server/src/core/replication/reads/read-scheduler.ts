@@ -89,6 +89,7 @@ export class ReadScheduler {
   readonly #clock: Pick<Clock, 'monotonicMs' | 'defer'>;
   readonly #storage: Pick<AppliedStateStorage, 'prefetch' | 'isSlow'>;
   readonly #settings: Settings;
+  /** The number of groups. One that has several shares (group-limits.ts) counts as that many. */
   readonly #groupCount: () => number;
   /** The reads that can run, weighed by their operations. */
   readonly #ready = new Holdings<Parked>();

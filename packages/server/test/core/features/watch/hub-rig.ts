@@ -58,7 +58,7 @@ export class HubRig {
 
   constructor(limits: Partial<Limits> = {}, partitions = 1) {
     const { clock, metrics } = this;
-    const settings = settingsWith({ limits });
+    const settings = settingsWith({ limits: { sharesPerGroupMax: 1, ...limits } });
     const schedule = (): void => this.#schedule();
     this.layout = layoutOf(partitions);
     const hub = new WatchHub({

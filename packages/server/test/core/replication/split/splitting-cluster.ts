@@ -28,7 +28,7 @@ export class SplittingCluster {
 
   /** Each of `KEYS` has its name as its value. */
   constructor({ nodes = 3, partitions = 1, hasShortLogs = false }: Shape = {}) {
-    const limits = hasShortLogs ? { retainedEntriesMax: 1 } : {};
+    const limits = hasShortLogs ? { sharesPerGroupMax: 1, retainedEntriesMax: 1 } : {};
     const settings = settingsWith({ limits, timings: { deadAfterMs: 0 } });
     this.nodes = MemoryCluster.form(nodes, { partitions, settings });
     for (const key of KEYS) this.write(put(key, key));

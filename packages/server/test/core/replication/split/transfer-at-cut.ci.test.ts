@@ -8,7 +8,7 @@ import { KEYS, SplittingCluster } from './splitting-cluster.ts';
 it.each([1, 200])('gives the receiver only the keys of each heir, if the cut comes after %i bytes', (bytes) => {
   const cluster = new SplittingCluster({ hasShortLogs: true });
   const { nodes } = cluster;
-  const limits = { retainedEntriesMax: 1, snapshotChunkBytes: 50, snapshotBytesPerSecond: 2000 };
+  const limits = { sharesPerGroupMax: 1, retainedEntriesMax: 1, snapshotChunkBytes: 50, snapshotBytesPerSecond: 2000 };
   const settings = settingsWith({ limits, timings: { deadAfterMs: 0 } });
   nodes.kill(1, 2, 3);
   for (const port of [1, 2]) nodes.start(port, { settings });

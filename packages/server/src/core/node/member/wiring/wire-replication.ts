@@ -6,6 +6,7 @@ import { judgePeer } from '../../../cluster/peers/peer-health.ts';
 import { QuietRounds } from '../../../cluster/peers/quiet-rounds.ts';
 import type { FlusherHost } from '../../../replication/flush/flusher.ts';
 import { Flusher } from '../../../replication/flush/flusher.ts';
+import { GroupLimits } from '../../../support/group-limits.ts';
 import { ReadScheduler } from '../../../replication/reads/read-scheduler.ts';
 import { Shadows } from '../../../replication/split/shadows.ts';
 import { SnapshotReceiver } from '../../../replication/transfer/snapshot-receiver.ts';
@@ -55,7 +56,8 @@ export function wireReplication({ ports, options, loop }: Wiring, shared: Shared
     wake: (group) => loop.wake(group),
   });
   const workBudget = new WorkBudget(clock, settings.limits, (group) => loop.wake(group));
-  const readScheduler = new ReadScheduler(clock, ports.stateStorage, settings, () => layout().groups.length);
+  const groupLimits = new GroupLimits(settings.limits, { partitions: () => layout().groups.length - 1 });
+  const readScheduler = new ReadScheduler(clock, ports.stateStorage, settings, () => groupLimits.allShares);
 
   const rebuildHost = {
     ...shared,
