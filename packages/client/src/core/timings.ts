@@ -2,7 +2,7 @@
 export const defaultClientTimings = {
   /** An unanswered attempt is repeated at another node after this time, or after twice the usual latency. */
   attemptTimeoutMs: 1000,
-  /** The commands that a client has in flight, and likewise its reads. Each group has an equal share. */
+  /** The commands that a client has in flight, and likewise its reads. Each partition has an equal share. */
   windowBytes: 6 * 1024 * 1024,
   /** Once calls have waited for that window for this long without a break, `backlogMax` applies. */
   backlogMsMax: 500,

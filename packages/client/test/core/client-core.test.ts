@@ -640,7 +640,7 @@ it('holds back requests beyond its window, and fails them as busy before their d
     return undefined;
   });
   const outcomes: unknown[] = [];
-  const room = Math.floor(defaultClientTimings.windowBytes / 2 / (768 + getBytes(encodeUtf8('k'))));
+  const room = Math.floor(defaultClientTimings.windowBytes / (768 + getBytes(encodeUtf8('k'))));
   for (let i = 0; i < room + 5; i += 1) {
     core.submit({ type: 'get', key: encodeUtf8('k') }, 900, (outcome) => outcomes.push(outcome));
   }

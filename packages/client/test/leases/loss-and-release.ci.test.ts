@@ -159,10 +159,10 @@ it('renews a claim that gets the lock just before it would lapse', () => {
 });
 
 describe('a burst', () => {
-  it('has a bounded number of requests in flight', () => {
+  it('has as many requests in flight as with twelve partitions, and no more', () => {
     const { ann } = setUp();
-    const grants = startGrants(ann, REQUESTS_PER_GROUP_MAX + 10);
-    expect(ann.submitted).toHaveLength(REQUESTS_PER_GROUP_MAX);
+    const grants = startGrants(ann, 12 * REQUESTS_PER_GROUP_MAX + 10);
+    expect(ann.submitted).toHaveLength(12 * REQUESTS_PER_GROUP_MAX);
     expect(ended(grants.map((each) => each.wait()))).toEqual([]);
   });
 

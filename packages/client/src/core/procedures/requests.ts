@@ -15,7 +15,7 @@ import type {
 } from '@kvorum/common';
 import { groupOfKey, KvorumError, PARTITIONS_MAX } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
-import { definitionOf, splitsOf } from '@kvorum/common/internal';
+import { definitionOf, shareOf, splitsOf } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
 import type { Freshness } from '../levels.ts';
 import type { ClientPorts } from '../routing/client-ports.ts';
@@ -31,6 +31,7 @@ export type RequestCore = Pick<ClientCore, 'submit' | 'cancel' | 'whenReady' | '
   keepCaller?<Result>(action: Action<Result>): Action<Result>;
 };
 
+/** The requests in flight to one of twelve partitions. */
 export const REQUESTS_PER_GROUP_MAX = 512;
 
 type Reply = CommandResult | Exclude<OperationResult, { type: 'result' }>;
@@ -96,8 +97,15 @@ export class Requests {
     // A renewal must not be late, and serves many leases.
     if (layout === undefined || definitionOf(operation.type).hasPriority === true) return submit;
     const target = address?.group ?? groupOfKey(layout, operation.key);
-    const pacer = (this.#pacers[target] ??= new Pacer(this.clock, REQUESTS_PER_GROUP_MAX));
-    return pacer.pace(this.#core.keepCaller?.(submit) ?? submit, 'strict');
+    return this.#pacerOf(target).pace(this.#core.keepCaller?.(submit) ?? submit, 'strict');
+  }
+
+  #pacerOf(group: GroupId): Pacer {
+    const requestsMax = shareOf(REQUESTS_PER_GROUP_MAX, this.partitions);
+    const pacer = (this.#pacers[group] ??= new Pacer(this.clock, requestsMax));
+    // A split lowers the limit.
+    pacer.weightMax = requestsMax;
+    return pacer;
   }
 
   subscribe(target: WatchTarget, start: WatchStart, listener: SubscriptionListener): Subscription {

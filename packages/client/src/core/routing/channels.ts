@@ -65,13 +65,14 @@ export class Channels {
     this.#highestRevision = Math.max(this.#highestRevision, revision);
   }
 
-  /** Shares the window among the groups again, because a split may have added some. */
+  /** Shares the window among the partitions again, because a split may have added some. */
   onLayout(): void {
     for (const channel of this.#channels.values()) channel.shrinkWindows(this.#windowBytes);
   }
 
   get #windowBytes(): number {
-    return this.#ports.timings.windowBytes / (this.#routes.layout?.groups.length ?? 1);
+    const { layout } = this.#routes;
+    return this.#ports.timings.windowBytes / (layout === undefined ? 1 : layout.groups.length - 1);
   }
 
   #create(group: GroupId): GroupChannel {

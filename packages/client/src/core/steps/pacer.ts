@@ -15,15 +15,16 @@ import { setDeadline } from './steps.ts';
 export class Pacer {
   /** When work last succeeded while other work was waiting. */
   advancedMs = -Infinity;
+  /** The limit. Work in flight may exceed one that was lowered. */
+  weightMax: number;
   readonly #clock: Clock;
-  readonly #weightMax: number;
   readonly #waiting = new Set<() => void>();
   #weight = 0;
   #isDrainDue = false;
 
   constructor(clock: Clock, weightMax: number) {
     this.#clock = clock;
-    this.#weightMax = weightMax;
+    this.weightMax = weightMax;
   }
 
   get hasBacklog(): boolean {
@@ -31,7 +32,7 @@ export class Pacer {
   }
 
   get #mustWait(): boolean {
-    return this.hasBacklog || this.#weight >= this.#weightMax;
+    return this.hasBacklog || this.#weight >= this.weightMax;
   }
 
   /**
@@ -101,7 +102,7 @@ export class Pacer {
   #drain(): void {
     this.#isDrainDue = false;
     for (const start of this.#waiting) {
-      if (this.#weight >= this.#weightMax) return;
+      if (this.#weight >= this.weightMax) return;
       this.#waiting.delete(start);
       start();
     }
