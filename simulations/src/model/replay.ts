@@ -6,6 +6,7 @@
 import type { Command, Limits, Routing } from '@kvorum/common';
 import { decodeCommands } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
+import { hasRule, shareOf } from '@kvorum/common/internal';
 import type { LoggedCommand } from '@kvorum/server/core';
 import { decodeBatch } from '@kvorum/server/core';
 import type { LogMoment } from '../checkers/index.ts';
@@ -36,11 +37,12 @@ export function replay(
   const model = new GroupModel();
   const sessions = new Map<number, Session>();
   let splits = 0;
+  let windowMax = sessionWindowMax;
 
   function admits(session: Session | undefined, sequence: number, floor: number): boolean {
     if (session === undefined) return false;
     session.floor = Math.max(session.floor, floor);
-    const isInWindow = sequence >= session.floor && sequence < session.floor + sessionWindowMax;
+    const isInWindow = sequence >= session.floor && sequence < session.floor + windowMax;
     return isInWindow && !session.executed.has(sequence);
   }
 
@@ -87,6 +89,8 @@ export function replay(
   for (const entry of entries) {
     if (entry.payload === undefined) continue;
     const batch = decodeBatch(entry.payload);
+    const { header } = batch;
+    windowMax = header && hasRule(header, 'sharedLimits') ? shareOf(sessionWindowMax, header.shares) : sessionWindowMax;
     model.beginEntry(batch, entry);
     if (!batch.commands.every(apply)) break;
   }

@@ -1,5 +1,6 @@
 /** The `failed` result, which any command can have. A code's index is its tag, so new codes are appended. */
 import type { ErrorCode } from '../errors/errors.ts';
+import type { Layout } from '../layout/layout.ts';
 import {
   LEASE_KEYS_MAX,
   LEASED_BYTES_PER_GROUP_MAX,
@@ -7,6 +8,8 @@ import {
   TRANSACTION_BYTES_MAX,
   TRANSACTION_READ_BYTES_MAX,
 } from '../settings/limits.ts';
+import { hasRule } from '../settings/features.ts';
+import { shareOf } from '../settings/shares.ts';
 import type { ResultDefinition } from './definitions.ts';
 import { anyBytes, readKind } from '../encoding/fields.ts';
 
@@ -36,9 +39,7 @@ const failureTexts = {
   'too-large':
     `the transaction returns more than ${TRANSACTION_BYTES_MAX} bytes of values, or looks at more than ${TRANSACTION_READ_BYTES_MAX}; ` +
     'nothing was changed; read fewer keys',
-  'limit-exceeded':
-    `a partition has at most ${LEASES_PER_GROUP_MAX} leases and lock claims and ${LEASED_BYTES_PER_GROUP_MAX} bytes of leased key names, ` +
-    `and a lease at most ${LEASE_KEYS_MAX} keys per partition; nothing was changed`,
+  'limit-exceeded': leaseLimitsText(),
   'permits-mismatch': 'the lock is in use with another number of permits; all contenders must use the same number',
   'idempotency-conflict':
     'the idempotency key was already used for a different request, which was executed; this one changed nothing; a repeat needs the same arguments',
@@ -53,9 +54,19 @@ export type FailureCode = keyof typeof failureTexts;
 const failureKinds: (FailureCode | 'breach')[] = Object.keys(failureTexts) as FailureCode[];
 failureKinds[255] = 'breach';
 
-/** The error message of a failed command. */
-export function failureText(code: FailureCode): string {
-  return failureTexts[code];
+/** The error message of a failed command. It names the limits of the cluster that has this layout. */
+export function failureText(code: FailureCode, layout?: Layout): string {
+  return code === 'limit-exceeded' ? leaseLimitsText(layout) : failureTexts[code];
+}
+
+function leaseLimitsText(layout?: Layout): string {
+  const share = (limit: number): number =>
+    layout !== undefined && hasRule(layout, 'sharedLimits') ? shareOf(limit, layout.groups.length - 1) : limit;
+  return (
+    `a partition has at most ${share(LEASES_PER_GROUP_MAX)} leases and lock claims and ` +
+    `${share(LEASED_BYTES_PER_GROUP_MAX)} bytes of leased key names, and a lease at most ${share(LEASE_KEYS_MAX)} keys ` +
+    'per partition; nothing was changed; end unused leases and locks, or use fewer keys per lease'
+  );
 }
 
 /** The error message of an `out-of-range` whose cause is known. @internal */

@@ -55,6 +55,8 @@ const RULE_SINCE = {
 
   downtimeCredits: SINCE.downtimeCredits,
   pastDeadlines: SINCE.pastDeadlines,
+  /** The limits on which replicas agree follow the count of partitions (shares.ts). */
+  sharedLimits: 8,
   unixDeadlines: SINCE.unixDeadlines,
   /** A purge of the whole history waits for the removal of expired keys, as the purge of a range does. */
   wholePurgeWaits: 8,

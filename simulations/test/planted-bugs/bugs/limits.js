@@ -100,8 +100,8 @@ export const limitBugs = [
     edits: [
       {
         at: 'Sessions.admit',
-        find: 'sequence >= session.floor + this.#limits.sessionWindowMax',
-        replace: 'sequence + 1 >= session.floor + this.#limits.sessionWindowMax',
+        find: 'sequence >= session.floor +',
+        replace: 'sequence + 1 >= session.floor +',
       },
     ],
   },

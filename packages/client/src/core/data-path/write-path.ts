@@ -208,7 +208,11 @@ export class WritePath {
     // Only protocols with a log run the other commands, and there a retry gets the result of the first execution.
     const isUnknown = task.maybeApplied && operationTypes.has(call.operation.type);
     const { code, breach } = result;
-    const error = failure(code, breach === undefined ? failureText(code) : breachText(breach), isUnknown);
+    const error = failure(
+      code,
+      breach === undefined ? failureText(code, this.#routes.layout) : breachText(breach),
+      isUnknown,
+    );
     this.#tasks.end(call, breach === undefined ? error : Object.assign(error, { key: breach.key.slice() }));
   }
 }

@@ -13,12 +13,13 @@ import { copyBytes, FRAME_BYTES_MAX, keysWith, mapKeyToBytes } from '@kvorum/com
 import { hiddenKinds, RETENTION_RECORDS } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
 import type { Step } from './end-retentions.ts';
-import { OWNER_RECORDS, recordsFrom, STEP_MS, STEP_WORK_BYTES } from './end-retentions.ts';
+import { OWNER_RECORDS, recordsFrom, STEP_WORK_BYTES } from './end-retentions.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
 import { SIDE_RECORD, sideKinds, SingleRecord, storedRecord } from './side-records.ts';
 import type { ApplyContext, Table } from './state-machine.ts';
 import { KEY_WORK_BYTES } from './state-machine.ts';
+import { stepsDue, SweepPace } from './sweep-pace.ts';
 
 interface Sweep {
   readonly fence: Version;
@@ -44,6 +45,7 @@ export function storedDiscardFence(place: GroupStorage): Version {
 export class DiscardTable implements Table {
   readonly #record: SingleRecord<Sweep | undefined>;
   readonly #keys: Keyspace;
+  readonly #pace = new SweepPace();
 
   constructor(place: GroupStorage, keys: Keyspace) {
     this.#record = new SingleRecord<Sweep | undefined>(place, sweepRecord, undefined);
@@ -66,31 +68,40 @@ export class DiscardTable implements Table {
 
   /** The time until the group needs an entry for a step. The last entry was `elapsedMs` ago. */
   tickInMs(elapsedMs: number): number {
-    return this.isSweeping ? STEP_MS - elapsedMs : Infinity;
+    return this.isSweeping ? this.#pace.tickInMs(elapsedMs) : Infinity;
   }
 
-  /** Returns the step of this entry, if one is due. Throws `COLD`. */
-  planStep({ logMs }: ApplyContext): Step | undefined {
+  /** Reads what the step of this entry reads. Throws `COLD`. */
+  probeStep(context: ApplyContext): void {
     const sweep = this.#record.value;
-    if (sweep === undefined || logMs - sweep.logMs < STEP_MS) return undefined;
-    const freed: Uint8Array[] = [];
-    let workBytes = 0;
-    for (const { key, version, value } of recordsFrom(this.#keys, sweep.next, [PAGES, RETENTION_RECORDS])) {
-      if (workBytes >= STEP_WORK_BYTES) return { freed, workBytes, next: key };
-      if (this.#keys.table.isDiscarded(key, version)) freed.push(key);
-      workBytes += KEY_WORK_BYTES + value.length;
-    }
-    return { freed, workBytes, next: undefined };
+    if (sweep === undefined) return;
+    const steps = stepsDue(sweep.logMs, context);
+    if (steps > 0) this.#plan(sweep, steps);
   }
 
   /** Advances the sweep, before the commands of every entry. */
   step(context: ApplyContext): void {
-    const step = this.planStep(context);
-    if (step === undefined) return;
-    context.workBytes += step.workBytes;
-    context.nextRevision();
-    for (const key of step.freed) this.#keys.removeDiscarded(key);
-    this.#set(step.next && { fence: this.#keys.table.discardedBefore, next: step.next, logMs: context.logMs });
+    const sweep = this.#record.value;
+    if (sweep === undefined) return;
+    this.#pace.advance(sweep.logMs, context, (steps) => {
+      const { freed, workBytes, next } = this.#plan(sweep, steps);
+      context.workBytes += workBytes;
+      context.nextRevision();
+      for (const key of freed) this.#keys.removeDiscarded(key);
+      this.#set(next && { fence: sweep.fence, next, logMs: context.logMs });
+    });
+  }
+
+  /** Throws `COLD`. */
+  #plan({ next }: Sweep, steps: number): Step {
+    const freed: Uint8Array[] = [];
+    let workBytes = 0;
+    for (const { key, version, value } of recordsFrom(this.#keys, next, [PAGES, RETENTION_RECORDS])) {
+      if (workBytes >= steps * STEP_WORK_BYTES) return { freed, workBytes, next: key };
+      if (this.#keys.table.isDiscarded(key, version)) freed.push(key);
+      workBytes += KEY_WORK_BYTES + value.length;
+    }
+    return { freed, workBytes, next: undefined };
   }
 
   startFlush(): Flush {

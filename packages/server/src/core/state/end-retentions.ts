@@ -44,9 +44,8 @@ export interface Step {
   readonly next: Uint8Array | undefined;
 }
 
-/** A much larger step delays the heartbeats of a busy node. */
+/** The work of one step. sweep-pace.ts says how many an entry takes. */
 export const STEP_WORK_BYTES = 1024 * 1024;
-export const STEP_MS = 25;
 export const OWNER_RECORDS: KeyRange = keysWith(mapKeyToBytes(hiddenKinds.owner));
 
 /** The stored keys of ascending ranges, from a cursor that lies in one of them. */
@@ -65,6 +64,7 @@ export function planPurgeStep(
   holders: Holders,
   start: Uint8Array | undefined,
   purges: readonly Purge[],
+  steps: number,
   { header }: ApplyContext,
 ): Step {
   const { keys, intents, discards } = holders;
@@ -74,10 +74,11 @@ export function planPurgeStep(
   if (start === undefined || header === undefined || discards.isSweeping) return { freed, workBytes, next: start };
   // A new leader may not know of the finalize yet. Its header then lacks the routing, which locates the owners.
   if (!hasRule(header, 'retainedPages')) return { freed, workBytes, next: start };
-  const mustStopAt = (key: Uint8Array) => workBytes >= STEP_WORK_BYTES || intents.isLocked(keyLock(key));
+  const workBytesMax = steps * STEP_WORK_BYTES;
+  const mustStopAt = (key: Uint8Array) => workBytes >= workBytesMax || intents.isLocked(keyLock(key));
   for (const record of recordsFrom(keys, start, [OWNER_RECORDS, RETENTION_RECORDS])) {
     const isOwnerRecord = isInRange(OWNER_RECORDS, record.key);
-    if (workBytes >= STEP_WORK_BYTES) return { freed, workBytes, next: record.key };
+    if (workBytes >= workBytesMax) return { freed, workBytes, next: record.key };
     const pages = isOwnerRecord ? unlinkedPages(holders, record, purges, header) : retainedPages(keys, record, purges);
     if (pages !== undefined) {
       if (mustStopAt(record.key) || (isOwnerRecord && mustStopAt(record.value)))

@@ -223,6 +223,7 @@ export class GroupState {
     const { logMs, leaseMs } = this.#timeAfter(batch);
     this.#beginEntry(index);
     this.#context.begin(this.applied.revision, logMs, leaseMs, batch);
+    this.#sessions.beginLogEntry(batch.header);
     for (const table of this.#tables) table.expire?.(this.#context);
     if (batch.header?.sessionBytesMax !== undefined) this.#sessions.shrink(batch.header.sessionBytesMax, leaseMs);
     const replies = batch.commands.map((command) => this.#applyLogged(command, leaseMs));
@@ -312,6 +313,7 @@ export class GroupState {
         this.#context.principal = logged.principal ?? 0;
         this.#context.author = logged.author ?? '';
         this.#context.prefixes = logged.prefixes;
+        this.#sessions.beginRequest();
         const results = new Array<CommandOutcome>(commands.length);
         const command = new CommandCursor(commands);
         for (let place = 0; command.next(); place += 1) {
@@ -345,7 +347,7 @@ export class GroupState {
   ): CommandOutcome {
     if (session === 0) return outcomeOf(this.#execute(command, revision, splits));
     const { sequence } = command;
-    const shareBytes = this.#context.header?.keptReplyBytesMax;
+    const shareBytes = this.#keptReplyBytesMax();
     const admission = this.#sessions.admit(session, sequence, floor, revision, leaseMs, principal, this.#context);
     switch (admission.type) {
       case 'execute': {
@@ -360,6 +362,12 @@ export class GroupState {
       default:
         return { type: 'refused', ...notAdmitted[admission.type] };
     }
+  }
+
+  /** A split lowers the group's share of memory, which must not cost the replies that the parent already keeps. */
+  #keptReplyBytesMax(): number {
+    const shareBytes = this.#context.header?.keptReplyBytesMax ?? Infinity;
+    return this.#splits === 0 ? shareBytes : Math.max(shareBytes, this.#sessions.replyBytes);
   }
 
   /** The session was asked first, so `wrong-group` proves that no attempt of the command has run, or ever will. */

@@ -28,7 +28,7 @@ interface Range {
  * What a reply counts against limits besides its value, even within a range, so that members evict the same sessions
  * however they keep replies.
  */
-const REPLY_BYTES = 32;
+export const REPLY_BYTES = 32;
 
 export class KeptReplies {
   readonly #ranges: Range[] = [];

@@ -386,7 +386,7 @@ export class KeyValueMachine implements StateMachine {
   probeExpiry(context: ApplyContext, probe: ReadProbe): void {
     const { keys, leases, results, purges, discards, indexes } = this.#tables;
     if (indexes.size > 0) leases.probeExpiry(context, probe);
-    if (discards.isSweeping) probe.read(() => discards.planStep(context));
+    if (discards.isSweeping) probe.read(() => discards.probeStep(context));
     if (purges.isSweeping) probe.read(() => purges.probeStep(context));
     if (keys.timers.size > 0) probe.read(() => keys.probeExpiry(context, probe));
     if (results.size > 0) probe.read(() => results.probeExpiry(context));
@@ -418,7 +418,7 @@ export class KeyValueMachine implements StateMachine {
     const { revision } = context;
     this.#unflushedBytes = undefined;
     this.#mismatchBytes = 0;
-    keys.beginLogEntry();
+    keys.beginLogEntry(context);
     history.begin(context);
     purges.step(context);
     discards.step(context);

@@ -113,7 +113,8 @@ export class Keyspace {
     return (this.#unchangedAfter[scope] ??= current);
   }
 
-  beginLogEntry(): void {
+  beginLogEntry({ header }: ApplyContext): void {
+    this.restore.beginLogEntry(header);
     this.#indexRules.beginLogEntry();
   }
 

@@ -23,7 +23,7 @@ import { hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
 import type { StateRecord } from '../storage/storage-ports.ts';
 import type { DiscardTable } from './discard-table.ts';
-import { applyStep, OWNER_RECORDS, planPurgeStep, STEP_MS } from './end-retentions.ts';
+import { applyStep, OWNER_RECORDS, planPurgeStep } from './end-retentions.ts';
 import type { HistoryTable } from './history/history-table.ts';
 import type { Purge } from './history/segment.ts';
 import { segmentsToSweep, sweepSegments } from './history/sweep.ts';
@@ -34,6 +34,7 @@ import type { GroupStorage, RecordKind } from './side-records.ts';
 import { encodeRecord, SIDE_RECORD, sideKinds, SingleRecord } from './side-records.ts';
 import type { Heir } from './division.ts';
 import type { ApplyContext, Table } from './state-machine.ts';
+import { stepsDue, SweepPace } from './sweep-pace.ts';
 
 type OpenPurge = Purge & ResultPurge;
 
@@ -102,6 +103,7 @@ function purgeOf({ start, end }: KeyRange, revision: Version, resultsEnd: number
 export class PurgeTable implements Table {
   readonly #record: SingleRecord<Sweep>;
   readonly #swept: Swept;
+  readonly #pace = new SweepPace();
 
   constructor(place: GroupStorage, swept: Swept) {
     this.#record = new SingleRecord(place, sweepRecord, NO_SWEEP);
@@ -158,27 +160,31 @@ export class PurgeTable implements Table {
 
   /** The time until the group needs an entry for a step. The last entry was `elapsedMs` ago. */
   tickInMs(elapsedMs: number): number {
-    return this.isSweeping && !this.#awaitsIntents() ? STEP_MS - elapsedMs : Infinity;
+    return this.#maySweep() ? this.#pace.tickInMs(elapsedMs) : Infinity;
   }
 
   /** Reads what the step of this entry reads. Throws `COLD`. */
   probeStep(context: ApplyContext): void {
-    if (!this.#isStepDue(context)) return;
+    const steps = this.#maySweep() ? stepsDue(this.logMs, context) : 0;
+    if (steps === 0) return;
     const { segment, result, retention, purges } = this.#record.value;
-    segmentsToSweep(this.#swept.history, segment);
-    this.#swept.results.resultsToSweep(result);
-    planPurgeStep(this.#swept, retention, purges, context);
+    segmentsToSweep(this.#swept.history, segment, steps);
+    this.#swept.results.resultsToSweep(result, steps);
+    planPurgeStep(this.#swept, retention, purges, steps, context);
   }
 
   /** Advances the open purges, before the commands of every entry. */
   step(context: ApplyContext): void {
-    if (!this.#isStepDue(context)) return;
+    if (this.#maySweep()) this.#pace.advance(this.logMs, context, (steps) => this.#sweep(steps, context));
+  }
+
+  #sweep(steps: number, context: ApplyContext): void {
     const { history, results, keys } = this.#swept;
     const { logMs } = context;
     const sweep = this.#record.value;
-    const segment = sweepSegments(history, sweep.segment, context);
-    const result = results.sweep(sweep.result, sweep.purges, context);
-    const freeing = planPurgeStep(this.#swept, sweep.retention, sweep.purges, context);
+    const segment = sweepSegments(history, sweep.segment, steps, context);
+    const result = results.sweep(sweep.result, steps, sweep.purges, context);
+    const freeing = planPurgeStep(this.#swept, sweep.retention, sweep.purges, steps, context);
     applyStep(keys, freeing, context);
     const retention = freeing.next;
     const isCompleted = segment === 0 && result === 0 && retention === undefined;
@@ -198,8 +204,8 @@ export class PurgeTable implements Table {
     return this.#record.startFlush();
   }
 
-  #isStepDue({ logMs }: ApplyContext): boolean {
-    return this.isSweeping && logMs - this.logMs >= STEP_MS && !this.#awaitsIntents();
+  #maySweep(): boolean {
+    return this.isSweeping && !this.#awaitsIntents();
   }
 
   /** Whether an intent from before the purge is open. Its values are past ones if it aborts. */

@@ -26,6 +26,7 @@ const SIDE_PREFIX_BYTES = 2;
 const wholeName: Rule = (name) => name;
 
 const sideRules: Record<keyof typeof sideKinds, Rule> = {
+  restoreDeletions: 'copied',
   leasedKey: wholeName,
   lease: 'left out',
   timerSummary: 'left out',

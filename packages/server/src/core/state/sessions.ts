@@ -4,34 +4,31 @@
  *
  * Invariants: replicas that have applied the same commands hold the same sessions in the same order of use; a reply is
  * kept until the client acknowledges it; a dropped session never returns, because its id is the revision that opened
- * it; a session is invisible to every principal but its owner.
+ * it; a session is invisible to every principal but its owner; a lower share of a limit evicts no session, but
+ * only stops growth.
  */
 import type { CommandResult, Counter, Limits, Metrics, Problem, Settings, Timings } from '@kvorum/common';
-import { bytesToMapKey, readCommandResult, writeCommandResult, Writer } from '@kvorum/common';
+import { hasRule } from '@kvorum/common/internal';
 import { mark } from '../support/marks.ts';
 import type { Flush } from '../storage/record-span.ts';
+import type { StateRecord } from '../storage/storage-ports.ts';
+import type { EntryHeader } from './batch.ts';
+import { shareIn } from './entry-shares.ts';
 import { isErased } from './erased-reply.ts';
 import type { Invariants } from './invariants.ts';
 import { KeptReplies } from './kept-replies.ts';
-import type { GroupStorage, RecordKind } from './side-records.ts';
-import { encodeRecord, flushOf, GROUP_RECORD, storedRecords } from './side-records.ts';
+import type { StoredSession } from './session-records.ts';
+import { encodeSession, sessionTombstone, storedSessions } from './session-records.ts';
+import type { GroupStorage } from './side-records.ts';
+import { flushOf } from './side-records.ts';
 import type { ApplyContext, LogTime, Table } from './state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
 
-interface Session {
-  readonly id: number;
-  /** The principal that opened it; 0 for an anonymous client. */
-  readonly owner: number;
+interface Session extends StoredSession {
   /**
    * The number of its last use, which gives the order of eviction. It is not stored: the revisions have the same order.
    */
   use: number;
-  /** Revision and lease time of its last use. */
-  usedRevision: number;
-  usedMs: number;
-  /** The sequence number below which replies have been dropped. */
-  floor: number;
-  readonly replies: KeptReplies;
   /** Whether it is among the changes since the last flush. */
   isChanged: boolean;
 }
@@ -42,7 +39,7 @@ export type Admission =
   | { readonly type: 'execute' }
   /** It was executed before; this was its reply. */
   | { readonly type: 'done'; readonly result: CommandResult }
-  /** It was executed before, but its entry has no room for the work of repeating the reply. */
+  /** It was executed before, but its entry or its request has no room for repeating the reply. */
   | { readonly type: 'postponed' }
   /** The session does not exist or has expired, or a purge has erased the reply. */
   | { readonly type: 'expired' }
@@ -91,12 +88,20 @@ export class Sessions implements Table {
    * entries that were used since are skipped, and the list is sorted again when it runs out.
    */
   #byUse: { readonly session: Session; readonly use: number }[] = [];
+  /** The sessions with large replies. */
+  readonly #large = new Set<Session>();
+  /** The number of stored records of each session that has several. */
+  readonly #recordCounts = new Map<number, number>();
   #lastUse = 0;
   /** No session was last used before this lease time. */
   #oldestUseMs = 0;
   /** The ids of the sessions that changed or were dropped since the last flush. */
   #changed = new Set<number>();
   readonly #limits: Limits;
+  /** The header of the entry that is being applied, which gives the group's shares of the limits. */
+  #header: EntryHeader | undefined;
+  /** The bytes that the reply to the current request may still take. */
+  #requestBytesLeft = Infinity;
   readonly #timings: Timings;
   readonly #evicted: Counter;
   readonly #expired: Counter;
@@ -113,12 +118,10 @@ export class Sessions implements Table {
     this.#timings = timings;
     this.#evicted = metrics.counter('sessions_evicted_total');
     this.#expired = metrics.counter('sessions_expired_total');
-    const stored = Array.from(place ? storedRecords(place, sessionRecords) : [], ([, session]) => session);
-    for (const session of stored.sort((a, b) => a.usedRevision - b.usedRevision)) {
-      this.#lastUse += 1;
-      session.use = this.#lastUse;
-      this.#byId.set(session.id, session);
-      this.#count(session, 1);
+    const stored = place ? storedSessions(place) : [];
+    for (const { session, records } of stored.sort((a, b) => a.session.usedRevision - b.session.usedRevision)) {
+      this.#add(session, false);
+      if (records > 1) this.#recordCounts.set(session.id, records);
     }
   }
 
@@ -135,25 +138,23 @@ export class Sessions implements Table {
     return this.#bytes;
   }
 
+  beginLogEntry(header: EntryHeader | undefined): void {
+    this.#header = header;
+  }
+
+  /** The reply to a request must fit into a message, so it gets the limit of a session without any share. */
+  beginRequest(): void {
+    this.#requestBytesLeft = this.#limits.replyBytesPerSessionMax;
+  }
+
   /** Opens the session whose id is this revision. */
   open(revision: number, leaseMs: number, owner = 0): void {
-    this.#lastUse += 1;
-    const session: Session = {
-      id: revision,
-      owner,
-      use: this.#lastUse,
-      usedRevision: revision,
-      usedMs: leaseMs,
-      floor: 0,
-      replies: new KeptReplies(),
-      isChanged: true,
-    };
-    this.#byId.set(session.id, session);
-    this.#latest = session;
-    this.#changed.add(session.id);
-    this.#firstUnstored = Math.min(this.#firstUnstored, session.id);
-    this.#count(session, 1);
-    this.#evict();
+    const replies = new KeptReplies();
+    this.#latest = this.#add({ id: revision, owner, usedRevision: revision, usedMs: leaseMs, floor: 0, replies }, true);
+    this.#changed.add(revision);
+    this.#firstUnstored = Math.min(this.#firstUnstored, revision);
+    if (this.size > this.#shareOf(this.#limits.sessionsPerGroupMax))
+      this.#evictOne(this.#leastRecentlyUsed() as Session);
   }
 
   /**
@@ -182,7 +183,9 @@ export class Sessions implements Table {
     }
     const repeatedBytes = session.replies.payloadBytesOf(sequence);
     if (repeatedBytes > 0 && entry !== undefined) {
-      if (entry.workBytes > ENTRY_WORK_BYTES_MAX) return { type: 'postponed' };
+      const isReplyFull = this.#requestBytesLeft <= 0 && hasRule(this.#header, 'sharedLimits');
+      if (entry.workBytes > ENTRY_WORK_BYTES_MAX || isReplyFull) return { type: 'postponed' };
+      this.#requestBytesLeft -= repeatedBytes;
       entry.workBytes += REPEAT_WORK_PER_BYTE * repeatedBytes;
     }
     const result = session.replies.get(sequence);
@@ -191,12 +194,13 @@ export class Sessions implements Table {
       mark('session-reply-repeated');
       return { type: 'done', result };
     }
-    if (sequence >= session.floor + this.#limits.sessionWindowMax) {
+    if (sequence >= session.floor + this.#shareOf(this.#limits.sessionWindowMax)) {
       mark('session-window-full');
       return { type: 'beyond-window' };
     }
     // Always admit the command at the floor, because the other replies cannot be dropped until it is answered.
-    const full = session.replies.bytes >= this.#limits.replyBytesPerSessionMax;
+    const full =
+      this.#requestBytesLeft <= 0 || session.replies.bytes >= this.#shareOf(this.#limits.replyBytesPerSessionMax);
     if (full && sequence > session.floor) return { type: 'beyond-window' };
     return execute;
   }
@@ -214,11 +218,14 @@ export class Sessions implements Table {
     const session = this.#find(id);
     // The session was dropped during the command. Bytes that were added now would never be subtracted.
     if (session === undefined) return;
+    const bytesBefore = this.#replyBytes;
+    const bytesMax = Math.max(bytesBefore, this.#shareOf(this.#limits.sessionReplyBytesMax));
     this.#count(session, -1);
     session.replies.add(sequence, result);
     this.#count(session, 1);
+    this.#requestBytesLeft -= this.#replyBytes - bytesBefore;
     if (this.#replyBytes > shareBytes && isLarge(session)) this.#evictLarge(shareBytes, session);
-    this.#evict();
+    while (this.#replyBytes > bytesMax) this.#evictOne(this.#leastRecentlyUsed() as Session);
   }
 
   /** Drops the sessions that were not used for too long. */
@@ -278,16 +285,35 @@ export class Sessions implements Table {
 
   /** Encodes the sessions at once, because they change in place. */
   startFlush(): Flush {
-    const records = [...this.#changed]
-      .sort((a, b) => a - b)
-      .map((id) => {
-        const session = this.#byId.get(id);
-        if (session !== undefined) session.isChanged = false;
-        return encodeRecord(sessionRecords, bytesToMapKey(new Writer().f64(id).finish()), session);
-      });
+    const records = [...this.#changed].sort((a, b) => a - b).flatMap((id) => this.#recordsToFlush(id));
     this.#changed = new Set();
     this.#firstUnstored = Infinity;
     return flushOf(records);
+  }
+
+  /** The session's records, and tombstones for the stored ones that it no longer has. */
+  #recordsToFlush(id: number): StateRecord[] {
+    const session = this.#byId.get(id);
+    if (session !== undefined) session.isChanged = false;
+    const records = session === undefined ? [] : encodeSession(session);
+    const storedCount = this.#recordCounts.get(id) ?? 1;
+    if (records.length > 1) this.#recordCounts.set(id, records.length);
+    else this.#recordCounts.delete(id);
+    while (records.length < storedCount) records.push(sessionTombstone(id, records.length));
+    return records;
+  }
+
+  #shareOf(limit: number): number {
+    return shareIn(this.#header, limit);
+  }
+
+  /** Adds a session as the most recently used one. */
+  #add({ id, owner, usedRevision, usedMs, floor, replies }: StoredSession, isChanged: boolean): Session {
+    this.#lastUse += 1;
+    const session = { id, owner, use: this.#lastUse, usedRevision, usedMs, floor, replies, isChanged };
+    this.#byId.set(id, session);
+    this.#count(session, 1);
+    return session;
   }
 
   #find(id: number): Session | undefined {
@@ -298,6 +324,9 @@ export class Sessions implements Table {
   #count(session: Session, sign: 1 | -1): void {
     this.#replyBytes += sign * session.replies.bytes;
     this.#bytes += sign * bytesOf(session);
+    if (!isLarge(session)) return;
+    if (sign > 0) this.#large.add(session);
+    else this.#large.delete(session);
   }
 
   #touch(session: Session, revision: number, leaseMs: number): void {
@@ -330,19 +359,12 @@ export class Sessions implements Table {
     session.floor = floor;
   }
 
-  /** Evicts the least recently used sessions until the group is within its limits. */
-  #evict(): void {
-    const { sessionsPerGroupMax, sessionReplyBytesMax } = this.#limits;
-    while (this.#byId.size > sessionsPerGroupMax || this.#replyBytes > sessionReplyBytesMax)
-      this.#evictOne(this.#leastRecentlyUsed() as Session);
-  }
-
   /**
    * Evicts large sessions, least recently used first. The session in use stays, so that its client can retry however
    * small the share is.
    */
   #evictLarge(shareBytes: number, inUse: Session): void {
-    const large = [...this.#byId.values()].filter((session) => session !== inUse && isLarge(session));
+    const large = [...this.#large].filter((session) => session !== inUse);
     for (const session of large.sort((a, b) => a.use - b.use))
       if (this.#replyBytes > shareBytes) this.#evictOne(session);
   }
@@ -371,30 +393,3 @@ function bytesOf({ replies: { bytes, payloadBytes } }: Session): number {
 function isLarge({ replies }: Session): boolean {
   return replies.payloadBytes > LARGE_PAYLOAD_BYTES;
 }
-
-/** Only bounds the count: a list cannot be longer than its record anyway. */
-const REPLIES_MAX = 2 ** 31;
-
-/** Named by the id. */
-const sessionRecords: RecordKind<Session> = {
-  prefix: [GROUP_RECORD.session],
-  what: (group) => `a session of group ${group}`,
-  write: (writer, session) => {
-    writer.uint(session.id).uint(session.usedRevision).uint(session.usedMs).uint(session.floor);
-    writer.list([...session.replies.entries()], (w, [sequence, result]) => {
-      w.uint(sequence);
-      writeCommandResult(w, result);
-    });
-    // Records of cluster version 1 end here.
-    if (session.owner !== 0) writer.uint(session.owner);
-  },
-  read: (reader) => {
-    const [id, usedRevision, usedMs, floor] = [reader.uint(), reader.uint(), reader.uint(), reader.uint()];
-    const replies = new KeptReplies();
-    for (const [sequence, result] of reader.list(REPLIES_MAX, (r) => [r.uint(), readCommandResult(r)] as const)) {
-      replies.add(sequence, result);
-    }
-    const owner = reader.remaining > 0 ? reader.uint() : 0;
-    return { id, owner, use: 0, usedRevision, usedMs, floor, replies, isChanged: false };
-  },
-};

@@ -25,6 +25,7 @@ export const GROUP_RECORD = { installed: 0x69, position: 0x6d, counts: 0x6e, ses
 
 /** The second byte of a side record. A flush writes the kinds in this order. */
 export const sideKinds = {
+  restoreDeletions: 0,
   leasedKey: 1,
   lease: 2,
   timerSummary: 3,

@@ -14,7 +14,7 @@
  */
 import type { GroupId, Layout, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
-import { PARTS_HOME } from '@kvorum/common/internal';
+import { PARTS_HOME, shareOf } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../../messages/peer-protocol.ts';
 import type { GuardedReplica } from './guarded-replica.ts';
 
@@ -95,6 +95,12 @@ export class MemberBudgets {
       replicas.reduce((sum, { logState }) => sum + (logState ? figure(logState) : 0), 0) / replicas.length;
     const sessionBytes = meanOf((state) => state.sessionBytes);
     const leaseBytes = meanOf((state) => state.leaseBytes + (state.coordination?.indexes.bytes ?? 0));
+    // A group that has not made its cut yet has a larger share than the present count gives.
+    const { formerCounts, groups } = this.#host.layout();
+    const replyBytesMax = shareOf(
+      this.#host.settings.limits.sessionReplyBytesMax,
+      formerCounts?.[0] ?? groups.length - 1,
+    );
     for (const replica of replicas) {
       let shareBytes = Infinity;
       let fullHost: NodeId | undefined;
@@ -107,7 +113,7 @@ export class MemberBudgets {
           (report.leaseBytes < own.leaseBytes || (node !== this.#host.self && !this.#host.isAlive(node)));
         if (isExceeded || (report.isFull && this.#host.isAlive(node))) fullHost = node;
       }
-      const keptReplyBytesMax = shareBytes < this.#host.settings.limits.sessionReplyBytesMax ? shareBytes : undefined;
+      const keptReplyBytesMax = shareBytes < replyBytesMax ? shareBytes : undefined;
       const sessionBytesMax = sessionBytes > shareBytes ? shareBytes : undefined;
       this.#limits[replica.group] = { keptReplyBytesMax, sessionBytesMax, fullHost };
       if (sessionBytesMax !== undefined) proposeEviction(replica, sessionBytesMax);

@@ -23,13 +23,23 @@ type Of<Type extends LeaseCommand['type']> = Extract<LeaseCommand, { type: Type 
 
 /** The work of visiting one lease. */
 const LEASE_WORK_BYTES = 128;
+/** The most leases that one page of a list visits. Before cluster version 8, no group has more. */
+const VISITED_PER_PAGE_MAX = LEASES_PER_GROUP_MAX;
+
+/** Delays a part whose id a remnant still has. */
+export const STILL_ENDING: Execution = {
+  type: 'not-executed',
+  code: 'busy',
+  message: 'the keys of an ended lease with this id are still being removed; retry later',
+};
 
 export function grant(
   leases: LeaseTable,
   command: Of<'lease-grant'>,
   revision: Version,
   context: ApplyContext,
-): CommandResult {
+): Execution {
+  if (leases.hasRemnant(command.lease)) return STILL_ENDING;
   const lease = granted(leases, command, command.remainingMs, revision, context);
   if (typeof lease === 'string') return failed(lease);
   const isNewInNamespace = command.key.length > 0 && leases.get(lease.id) === undefined;
@@ -46,12 +56,12 @@ export function granted(
   { lease: id, ttlMs }: { readonly lease: number; readonly ttlMs: number },
   remainingMs: number,
   revision: Version,
-  { principal, leaseMs }: ApplyContext,
+  { principal, leaseMs, header }: ApplyContext,
 ): Lease | 'forbidden' | 'limit-exceeded' {
   const lease = leases.ownedBy(principal, id);
   if (lease === 'forbidden') return lease;
   if (lease !== 'lease-expired') return extended(lease, leaseMs + Math.min(remainingMs, lease.ttlMs));
-  if (leases.size >= LEASES_PER_GROUP_MAX) return 'limit-exceeded';
+  if (!leases.hasRoomForPart(header)) return 'limit-exceeded';
   return { id, principal, ttlMs, grantedAt: revision, deadlineMs: leaseMs + remainingMs, links: [], claim: undefined };
 }
 
@@ -70,7 +80,8 @@ export function link(
   }
   if (part !== undefined && !lease.links.some(({ group }) => group === part.group)) {
     const leasePartsMax = hasRule(context.header, 'wideLeases') ? LEASE_PARTS_MAX : NARROW.leasePartsMax;
-    if (lease.links.length >= leasePartsMax || !leases.hasRoomFor(LINK_BYTES)) return failed('limit-exceeded');
+    if (lease.links.length >= leasePartsMax || !leases.hasRoomFor(LINK_BYTES, context.header))
+      return failed('limit-exceeded');
     lease = { ...lease, links: [...lease.links, part] };
     leases.set(lease);
   }
@@ -112,7 +123,7 @@ export function revoke(
       ? (leases.get(command.lease) ?? 'lease-expired')
       : leases.ownedBy(context.principal, command.lease);
   if (lease === 'forbidden') return failed(lease);
-  if (lease === 'lease-expired') return { type: 'revoked', existed: false, parts: [] };
+  if (lease === 'lease-expired' || lease.remnantOf !== undefined) return { type: 'revoked', existed: false, parts: [] };
   if (!chargeLease(context, leases.tombstoneBytesOf(lease.id), 'revocation'))
     return {
       type: 'not-executed',
@@ -130,31 +141,38 @@ export function list(
   group: GroupId,
   context: ApplyContext,
 ): CommandResult {
-  context.workBytes += LEASE_WORK_BYTES * leases.size;
+  context.workBytes += LEASE_WORK_BYTES * Math.min(leases.size, VISITED_PER_PAGE_MAX);
   const prefix = bytesToMapKey(key);
-  const own = leases.inOrder(
+  const { page, next } = firstPage(
+    leases.after(after),
     ({ id, principal, namespace, claim }) =>
-      id > after &&
       principal === context.principal &&
       homeOfLease(id) === group &&
       (claim?.name ?? namespace ?? '').startsWith(prefix) &&
       overdue?.hasLease(id) !== true,
   );
-  const page = firstPage(own);
   for (const { links } of page) context.workBytes += LINK_BYTES * links.length;
-  const next = page.length < own.length ? page.at(-1)?.id : undefined;
   return { type: 'leases', leases: page.map((lease) => statusOf(leases, lease, context)), next };
 }
 
-function firstPage(leases: readonly Lease[]): Lease[] {
+/** `next` is the id after which the next page begins. Even an empty page may have one. */
+function firstPage(
+  leases: Iterable<Lease>,
+  isListed: (lease: Lease) => boolean,
+): { page: Lease[]; next?: number | undefined } {
   const page: Lease[] = [];
   let parts = 0;
+  let visited = 0;
   for (const lease of leases) {
+    visited += 1;
+    if (visited > VISITED_PER_PAGE_MAX) return { page, next: lease.id - 1 };
+    if (!isListed(lease)) continue;
     parts += lease.links.length;
-    if (page.length === LEASES_PER_COMMAND_MAX || parts > LEASE_PARTS_PER_REPLY_MAX) break;
+    if (page.length === LEASES_PER_COMMAND_MAX || parts > LEASE_PARTS_PER_REPLY_MAX)
+      return { page, next: page.at(-1)?.id };
     page.push(lease);
   }
-  return page;
+  return { page };
 }
 
 function extended(lease: Lease, deadlineMs: number): Lease {

@@ -6,7 +6,7 @@ import { listedLockBytes } from '@kvorum/common/internal';
 import type { Overdue } from '../overdue.ts';
 import type { ApplyContext, Execution, LogTime } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
-import { granted } from './lease-commands.ts';
+import { granted, STILL_ENDING } from './lease-commands.ts';
 import type { Claim } from '../leases/lease-record.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import { stateIn } from '../leases/lock-table.ts';
@@ -31,6 +31,7 @@ export function claimLock(
 ): Execution {
   const { key, ttlMs, permits, waits, label } = command;
   if (homeOfLease(command.lease) !== group && leases.get(command.lease)?.claim === undefined) return FOREIGN_LEASE;
+  if (leases.hasRemnant(command.lease)) return STILL_ENDING;
   const name = bytesToMapKey(key);
   const queue = leases.locks.queueOf(name);
   if ((queue[0]?.permits ?? permits) !== permits) return failed('permits-mismatch');

@@ -145,7 +145,7 @@ class Transaction {
       if (this.readBytes > TRANSACTION_READ_BYTES_MAX) return 'too-large';
       results.push(result);
     }
-    if (this.#namesLease && !this.#leases.hasRoomForKeys(this.#writes)) return 'limit-exceeded';
+    if (this.#namesLease && !this.#leases.hasRoomForKeys(this.#writes, this.#context.header)) return 'limit-exceeded';
     const writes = [...this.#writes.values()];
     return {
       type: 'draft',

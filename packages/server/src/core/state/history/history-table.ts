@@ -10,7 +10,9 @@ import type { Flush } from '../../storage/record-span.ts';
 import { interleaved } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
+import type { EntryHeader } from '../batch.ts';
 import type { Heir } from '../division.ts';
+import { shareIn } from '../entry-shares.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { encodeRecord, flushAll, SideRecords, SingleRecord } from '../side-records.ts';
 import { Placement } from '../placement.ts';
@@ -141,9 +143,9 @@ export class HistoryTable implements Table {
     return span;
   }
 
-  removeTrimmed(): void {
+  removeTrimmed(header: EntryHeader | undefined): void {
     const { summary } = this;
-    const end = Math.min(this.firstRetained, summary.firstStored + REMOVALS_PER_ENTRY_MAX);
+    const end = Math.min(this.firstRetained, summary.firstStored + shareIn(header, REMOVALS_PER_ENTRY_MAX));
     for (; summary.firstStored < end; summary.firstStored += 1) {
       this.#segments.remove(segmentName(summary.firstStored));
       if (this.defersIn(summary.firstStored)) this.previous.remove(summary.firstStored);

@@ -96,7 +96,7 @@ export class HistoryTrimmer {
     if (holds.size > 0) for (const [name, untilLogMs] of holds) if (untilLogMs <= logMs) holds.delete(name);
     if (header?.deferred !== undefined && defersFrom !== undefined) this.#table.countDeferred(header.deferred);
     this.trim(revision, logMs);
-    this.#table.removeTrimmed();
+    this.#table.removeTrimmed(header);
   }
 
   /** Drops the spans that are too old or exceed the budget, and starts or stops recording. */

@@ -7,10 +7,10 @@ const STEP_BYTES = 512 * 1024;
 /** The least size that a segment counts as, because of its lookup. */
 const SEGMENT_BYTES_MIN = 4096;
 
-/** The segments that a step visits, newest first from below the number `end`. Throws `COLD`. */
-export function segmentsToSweep(history: HistoryTable, end: number): Uint8Array[] {
+/** The segments that these steps visit, newest first from below the number `end`. Throws `COLD`. */
+export function segmentsToSweep(history: HistoryTable, end: number, steps: number): Uint8Array[] {
   const found: Uint8Array[] = [];
-  for (let number = end - 1, bytes = 0; bytes < STEP_BYTES; number -= 1) {
+  for (let number = end - 1, bytes = 0; bytes < steps * STEP_BYTES; number -= 1) {
     const segment = history.segment(number);
     if (segment === undefined) break;
     found.push(segment.bytes);
@@ -20,8 +20,8 @@ export function segmentsToSweep(history: HistoryTable, end: number): Uint8Array[
 }
 
 /** Returns the `end` of the next step, or 0 if no segment below it is stored. */
-export function sweepSegments(history: HistoryTable, end: number, context: ApplyContext): number {
-  for (const bytes of segmentsToSweep(history, end)) {
+export function sweepSegments(history: HistoryTable, end: number, steps: number, context: ApplyContext): number {
+  for (const bytes of segmentsToSweep(history, end, steps)) {
     end -= 1;
     context.workBytes += bytes.length;
     let copy: Uint8Array | undefined;

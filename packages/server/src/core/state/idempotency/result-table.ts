@@ -90,12 +90,12 @@ export class ResultTable implements Table {
     if (first === end) this.#firstDeadline = { name, atMs };
   }
 
-  /** The results that a step of a purge visits, newest first from below the number `end`. Throws `COLD`. */
-  resultsToSweep(end: number): { name: string; stored: StoredResult | undefined }[] {
+  /** The results that these steps of a purge visit, newest first from below the number `end`. Throws `COLD`. */
+  resultsToSweep(end: number, steps: number): { name: string; stored: StoredResult | undefined }[] {
     const found = [];
     // A queue that ends below the cursor has run empty and begun again.
     const first = end > this.end ? end : this.#queue.value.first;
-    for (let number = end - 1, bytes = 0; number >= first && bytes < SWEEP_BYTES; number -= 1) {
+    for (let number = end - 1, bytes = 0; number >= first && bytes < steps * SWEEP_BYTES; number -= 1) {
       const { name } = this.#deadlines.get(numberToName(number)) ?? NEVER;
       const stored = this.#results.get(name);
       found.push({ name, stored });
@@ -105,10 +105,10 @@ export class ResultTable implements Table {
   }
 
   /**
-   * Erases the results of one step that hold purged values. Returns the `end` of the next step, or 0 if none is left.
+   * Erases the results of these steps that hold purged values. Returns the `end` of the next step, or 0 if none is left.
    */
-  sweep(end: number, purges: readonly ResultPurge[], context: ApplyContext): number {
-    const found = this.resultsToSweep(end);
+  sweep(end: number, steps: number, purges: readonly ResultPurge[], context: ApplyContext): number {
+    const found = this.resultsToSweep(end, steps);
     for (const [place, { name, stored }] of found.entries()) {
       context.workBytes += KEY_WORK_BYTES;
       const ranges = purges.filter(({ resultsEnd }) => end - 1 - place < resultsEnd);

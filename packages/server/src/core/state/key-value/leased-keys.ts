@@ -73,9 +73,9 @@ export class LeasedKeys implements Table {
     return this.#keysByLease.get(lease) ?? [];
   }
 
-  /** The lease's keys, in key order. */
-  keysOf(lease: number): readonly Uint8Array[] {
-    return [...this.namesOf(lease)].sort().map(mapKeyToBytes);
+  /** The lease's first keys, in key order. */
+  keysOf(lease: number, countMax = Infinity): readonly Uint8Array[] {
+    return [...this.namesOf(lease)].sort().slice(0, countMax).map(mapKeyToBytes);
   }
 
   attach(key: Uint8Array, lease: number): void {

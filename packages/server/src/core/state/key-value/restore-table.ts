@@ -1,10 +1,13 @@
 /**
  * The unfinished restore of a group, under the rules that restore-marker.ts in @kvorum/common states.
  *
- * State: the marker and the keys deleted since it was set, stored as one record outside the range of keys. Invariant: a
- * restore never writes a key that exists, or that has been deleted while its marker was set.
+ * State: the marker and the keys deleted since it was set. Invariant: a restore never writes a key that exists, or that
+ * has been deleted while its marker was set.
+ *
+ * Stored form: one record outside the range of keys has the marker and the latest deleted keys. From cluster version 8,
+ * earlier ones move to pages (side record 0, named by consecutive numbers), so that each record fits into a message.
  */
-import type { CommandResult, RestoreMarker, Version, Versioned } from '@kvorum/common';
+import type { CommandResult, Reader, RestoreMarker, Version, Versioned, Writer } from '@kvorum/common';
 import {
   bytesToMapKey,
   decodeRestoreMarker,
@@ -13,11 +16,24 @@ import {
   RESTORE_MARKER_KEY,
 } from '@kvorum/common';
 import type { Flush } from '../../storage/record-span.ts';
+import type { EntryHeader } from '../batch.ts';
+import { shareIn } from '../entry-shares.ts';
 import type { GroupStorage, RecordKind } from '../side-records.ts';
-import { SIDE_RECORD, SingleRecord } from '../side-records.ts';
+import {
+  flushAll,
+  numberToName,
+  SIDE_RECORD,
+  sideKinds,
+  SideRecords,
+  SingleRecord,
+  storedRecords,
+} from '../side-records.ts';
 import type { StateMachine, Table } from '../state-machine.ts';
 
-/** Bounds the record. Not a setting, because all replicas must stop recording at the same delete. */
+/**
+ * Bounds the deleted keys of one record, and its share bounds those of a group. It is not a setting, because all
+ * replicas must stop recording at the same delete.
+ */
 export const DELETED_BYTES_MAX = 1024 * 1024;
 /** The most that the length of a key takes in the record. */
 const LENGTH_BYTES = 3;
@@ -26,29 +42,53 @@ interface Restore {
   /** The fencing token. */
   readonly version: Version;
   readonly marker: RestoreMarker;
-  readonly deleted: Set<string>;
-  deletedBytes: number;
+  /** The deleted keys that are in no page. */
+  readonly latest: string[];
 }
 
 const restoreRecord: RecordKind<Restore> = {
   prefix: [SIDE_RECORD],
   what: (group) => `the restore marker of group ${group}`,
-  write: (writer, { version, marker, deleted }) => {
-    writer.uint(version).bytes(encodeRestoreMarker(marker));
-    for (const name of deleted) writer.bytes(mapKeyToBytes(name));
-  },
-  read: (reader) => {
-    const restore = newRestore(reader.uint(), decodeRestoreMarker(reader.bytes(reader.remaining)));
-    while (reader.remaining > 0) noteDeleted(restore, reader.bytes(reader.remaining));
-    return restore;
-  },
+  write: (writer, { version, marker, latest }) =>
+    writeNames(writer.uint(version).bytes(encodeRestoreMarker(marker)), latest),
+  read: (reader) => ({
+    version: reader.uint(),
+    marker: decodeRestoreMarker(reader.bytes(reader.remaining)),
+    latest: readNames(reader),
+  }),
+};
+
+const pageRecords: RecordKind<readonly string[]> = {
+  prefix: [SIDE_RECORD, sideKinds.restoreDeletions],
+  what: (group) => `the keys that group ${group} has deleted during a restore`,
+  write: writeNames,
+  read: readNames,
 };
 
 export class RestoreTable implements Table {
   readonly #unfinished: SingleRecord<Restore | undefined>;
+  readonly #pages: SideRecords<readonly string[]>;
+  #pageCount = 0;
+  readonly #deleted = new Set<string>();
+  #pagedBytes = 0;
+  #latestBytes = 0;
+  /** The limit of the entry that is being applied. */
+  #deletedBytesMax = DELETED_BYTES_MAX;
 
   constructor(place: GroupStorage) {
     this.#unfinished = new SingleRecord<Restore | undefined>(place, restoreRecord, undefined);
+    this.#pages = new SideRecords(place, pageRecords);
+    const restore = this.#unfinished.value;
+    if (restore === undefined) return;
+    for (const [, names] of storedRecords(place, pageRecords)) {
+      this.#pageCount += 1;
+      for (const name of names) this.#pagedBytes += this.#noteDeleted(name);
+    }
+    for (const name of restore.latest) this.#latestBytes += this.#noteDeleted(name);
+  }
+
+  beginLogEntry(header: EntryHeader | undefined): void {
+    this.#deletedBytesMax = shareIn(header, DELETED_BYTES_MAX);
   }
 
   get isUnfinished(): boolean {
@@ -72,15 +112,15 @@ export class RestoreTable implements Table {
     const before = this.marker;
     if (expectedVersion !== (before?.version ?? 0))
       return { type: 'mismatch', version: before?.version ?? 0, value: before?.value };
-    if (next.length > 0) this.#unfinished.set(newRestore(version, decodeRestoreMarker(next)));
-    else if (before !== undefined) this.#unfinished.set(undefined);
+    if (next.length > 0) this.#reset({ version, marker: decodeRestoreMarker(next), latest: [] });
+    else if (before !== undefined) this.#reset(undefined);
     return { type: 'written', version };
   }
 
   /** Whether the restore may write the key, whose present record is `found`. */
   mayRestore(key: Uint8Array, found: Versioned | undefined): boolean {
     const restore = this.#unfinished.value;
-    return found === undefined && restore?.marker.resumable === true && !restore.deleted.has(bytesToMapKey(key));
+    return found === undefined && restore?.marker.resumable === true && !this.#deleted.has(bytesToMapKey(key));
   }
 
   countRestored(keys: number): void {
@@ -96,14 +136,42 @@ export class RestoreTable implements Table {
     if (restore?.marker.resumable !== true) return;
     // Many restored keys may expire before the restore ends, which must not fail it. At worst a rerun writes them once
     // more.
-    if (hasExpired && restore.deletedBytes > DELETED_BYTES_MAX / 2) return;
-    noteDeleted(restore, key);
-    const isFull = restore.deletedBytes > DELETED_BYTES_MAX;
-    this.#unfinished.set(isFull ? newRestore(restore.version, { ...restore.marker, resumable: false }) : restore);
+    if (hasExpired && this.#pagedBytes + this.#latestBytes > this.#deletedBytesMax / 2) return;
+    const name = bytesToMapKey(key);
+    if (this.#deleted.has(name)) return;
+    restore.latest.push(name);
+    this.#latestBytes += this.#noteDeleted(name);
+    if (this.#pagedBytes + this.#latestBytes > this.#deletedBytesMax)
+      return this.#reset({ ...restore, marker: { ...restore.marker, resumable: false }, latest: [] });
+    if (this.#latestBytes > DELETED_BYTES_MAX) this.#addPage(restore.latest.splice(0));
+    this.#unfinished.set(restore);
   }
 
   startFlush(): Flush {
-    return this.#unfinished.startFlush();
+    return flushAll([this.#unfinished, this.#pages]);
+  }
+
+  /** Returns what the key counts against the limit. */
+  #noteDeleted(name: string): number {
+    this.#deleted.add(name);
+    return LENGTH_BYTES + name.length;
+  }
+
+  #addPage(names: readonly string[]): void {
+    this.#pages.create(numberToName(this.#pageCount), names);
+    this.#pageCount += 1;
+    this.#pagedBytes += this.#latestBytes;
+    this.#latestBytes = 0;
+  }
+
+  /** Replaces the restore, and forgets the deleted keys. */
+  #reset(restore: Restore | undefined): void {
+    for (let page = 0; page < this.#pageCount; page += 1) this.#pages.remove(numberToName(page));
+    this.#pageCount = 0;
+    this.#deleted.clear();
+    this.#pagedBytes = 0;
+    this.#latestBytes = 0;
+    this.#unfinished.set(restore);
   }
 }
 
@@ -113,12 +181,12 @@ export function restoreMarkerOf(state: Pick<StateMachine, 'query'> | undefined):
   return answer?.type === 'value' ? answer.found && decodeRestoreMarker(answer.found.value) : undefined;
 }
 
-function newRestore(version: Version, marker: RestoreMarker): Restore {
-  return { version, marker, deleted: new Set(), deletedBytes: 0 };
+function writeNames(writer: Writer, names: readonly string[]): void {
+  for (const name of names) writer.bytes(mapKeyToBytes(name));
 }
 
-function noteDeleted(restore: Restore, key: Uint8Array): void {
-  const name = bytesToMapKey(key);
-  if (!restore.deleted.has(name)) restore.deletedBytes += LENGTH_BYTES + key.length;
-  restore.deleted.add(name);
+function readNames(reader: Reader): string[] {
+  const names: string[] = [];
+  while (reader.remaining > 0) names.push(bytesToMapKey(reader.bytes(reader.remaining)));
+  return names;
 }

@@ -9,7 +9,8 @@
  * the lock, the log time at which it got the lock.
  *
  * If a namespace granted the lease (cluster version 8), the byte 3 and the namespace's prefix follow the linked parts.
- * If cuts have linked parts (cluster version 8), the byte 4 and their number come next.
+ * If cuts have linked parts (cluster version 8), the byte 4 and their number come next. The byte 5 then marks a part
+ * from before a cut. The byte 6 marks a remnant (cluster version 8), and a `bool` tells whether it was revoked.
  */
 import type { LeasePart, Version } from '@kvorum/common';
 import {
@@ -38,6 +39,8 @@ export interface Claim {
   readonly label: string | undefined;
 }
 
+export type EndEvent = 'delete' | 'expired';
+
 export interface Lease {
   readonly id: number;
   readonly principal: number;
@@ -50,6 +53,10 @@ export interface Lease {
   readonly links: readonly LeasePart[];
   /** The number of links that cuts have added. They count against no limit, so a split takes no room from keys. */
   readonly linksOfCuts?: number | undefined;
+  /** Whether the part is from before a cut. It then counts against no limit, so a split takes no room from leases. */
+  readonly isInherited?: true | undefined;
+  /** Set if the part has ended with this event, and only holds the keys that await their removal. */
+  readonly remnantOf?: EndEvent | undefined;
   /**
    * The prefix of the namespace that granted the lease, or the name of its lock if a split has moved the claim to
    * another group. It is a map key. Only the home part has it.
@@ -68,19 +75,21 @@ const PLAIN_CLAIM = 1;
 const LABELLED_CLAIM = 2;
 const NAMESPACE = 3;
 const LINKS_OF_CUTS = 4;
+const INHERITED = 5;
+const REMNANT = 6;
 
 /** Named by the id. */
 export const leaseRecords: RecordKind<Lease> = {
   prefix: [SIDE_RECORD, sideKinds.lease],
   what: () => 'a lease',
-  write: (
-    writer,
-    { id, principal, ttlMs, grantedAt, deadlineMs, links, linksOfCuts, namespace, claim, heldSinceMs },
-  ) => {
+  write: (writer, lease) => {
+    const { id, principal, ttlMs, grantedAt, deadlineMs, links, linksOfCuts, namespace, claim, heldSinceMs } = lease;
     writer.uint(id).uint(principal).uint(ttlMs).uint(grantedAt).uint(deadlineMs);
     writer.list(links, (w, link) => w.uint(link.group).uint(link.grantedAt));
     if (namespace !== undefined) writer.u8(NAMESPACE).bytes(mapKeyToBytes(namespace));
     if (linksOfCuts !== undefined) writer.u8(LINKS_OF_CUTS).uint(linksOfCuts);
+    if (lease.isInherited) writer.u8(INHERITED);
+    if (lease.remnantOf !== undefined) writer.u8(REMNANT).bool(lease.remnantOf === 'delete');
     if (claim === undefined) {
       writer.u8(NO_CLAIM);
       return;
@@ -101,6 +110,8 @@ export const leaseRecords: RecordKind<Lease> = {
       links: reader.list(LEASE_PARTS_MAX, (r) => ({ group: r.uint(PARTITIONS_MAX), grantedAt: r.uint() })),
       namespace: reader.takeMarker(NAMESPACE) ? bytesToMapKey(reader.bytes(NAME_BYTES_MAX)) : undefined,
       linksOfCuts: reader.takeMarker(LINKS_OF_CUTS) ? reader.uint(LEASE_PARTS_MAX) : undefined,
+      isInherited: reader.takeMarker(INHERITED) || undefined,
+      remnantOf: reader.takeMarker(REMNANT) ? endEventOf(reader.bool()) : undefined,
       claim: undefined,
     };
     const kind = reader.uint(LABELLED_CLAIM);
@@ -116,3 +127,7 @@ export const leaseRecords: RecordKind<Lease> = {
     return { ...part, claim, heldSinceMs: kind === LABELLED_CLAIM && reader.bool() ? reader.uint() : undefined };
   },
 };
+
+function endEventOf(wasRevoked: boolean): EndEvent {
+  return wasRevoked ? 'delete' : 'expired';
+}

@@ -7,12 +7,21 @@
  * part here; a part, its keys and its claim end at one revision, and the next claim gets the lock at that revision.
  */
 import type { Counter, GroupId, LogFields, Metrics, Version } from '@kvorum/common';
-import { bytesToMapKey, LEASE_KEYS_MAX, LEASED_BYTES_PER_GROUP_MAX, mapKeyToBytes, NO_KEY } from '@kvorum/common';
+import {
+  bytesToMapKey,
+  LEASE_KEYS_MAX,
+  LEASED_BYTES_PER_GROUP_MAX,
+  LEASES_PER_GROUP_MAX,
+  mapKeyToBytes,
+  NO_KEY,
+} from '@kvorum/common';
 import { hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
+import type { EntryHeader } from '../batch.ts';
 import type { Heir } from '../division.ts';
+import { shareIn } from '../entry-shares.ts';
 import { DeadlineQueue } from '../expiry/deadline-queue.ts';
 import type { IntentTable } from '../intents/intent-table.ts';
 import { leaseLock } from '../intents/lock-set.ts';
@@ -26,10 +35,11 @@ import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, EXPIRED_KEYS_MAX, KEY_WORK_BYTES } from '../state-machine.ts';
 import { chargeLease, tombstoneBytes } from '../tombstone-limit.ts';
 import { divideLease, heirsOfKeys } from './divide-lease.ts';
-import type { Claim, Lease } from './lease-record.ts';
+import type { Claim, EndEvent, Lease } from './lease-record.ts';
 import { leaseRecords } from './lease-record.ts';
 import { leasedKeyBytes } from '../key-value/leased-keys.ts';
 import { LockTable, stateIn } from './lock-table.ts';
+import { SortedSet } from './sorted-set.ts';
 
 /** The approximate memory of a link. */
 export const LINK_BYTES = 64;
@@ -40,9 +50,15 @@ const PART_BYTES = 512;
  * history and the change ring, and as often again by the flush.
  */
 const NAME_COPIES = 8;
+/**
+ * The most keys that the end of a part removes at once. More would delay heartbeats, and watches and the history take
+ * a revision whole. Before cluster version 8, no part has more.
+ */
+const ENDED_KEYS_MAX = LEASE_KEYS_MAX;
 /** Marks a dropped part; see `endAll`. No grant has this TTL. */
 const DROPPED_TTL_MS = 0;
-const DROPPED = { ttlMs: DROPPED_TTL_MS, deadlineMs: 0, links: [], linksOfCuts: undefined, claim: undefined } as const;
+const ENDED = { deadlineMs: 0, links: [], linksOfCuts: undefined, claim: undefined } as const;
+const DROPPED = { ...ENDED, ttlMs: DROPPED_TTL_MS } as const;
 
 export class LeaseTable implements Table {
   readonly #records: SideRecords<Lease>;
@@ -51,10 +67,13 @@ export class LeaseTable implements Table {
   readonly #invariants: Invariants;
   readonly #expirations: Counter;
   readonly #byId = new Map<number, Lease>();
+  readonly #ids = new SortedSet<number>();
   /** The ids of each token's parts. */
   readonly #byPrincipal = new Map<number, Set<number>>();
   readonly #deadlines = new DeadlineQueue<number>();
   readonly #locks = new LockTable();
+  /** The number of parts from before a cut. */
+  #inherited = 0;
   /** The number of links of all parts. */
   #links = 0;
   /** The number of those that cuts have added. */
@@ -108,6 +127,11 @@ export class LeaseTable implements Table {
     return [...this.#byId.values()].filter(filter).sort((a, b) => a.id - b.id);
   }
 
+  /** Yields the parts with a higher id, in order. */
+  *after(id: number): Iterable<Lease> {
+    for (const next of this.#ids.from(id + 1)) yield this.get(next) as Lease;
+  }
+
   get(id: number): Lease | undefined {
     return this.#byId.get(id);
   }
@@ -115,8 +139,18 @@ export class LeaseTable implements Table {
   /** The part, or the reason why the principal cannot use it. */
   ownedBy(principal: number, id: number): Lease | 'lease-expired' | 'forbidden' {
     const lease = this.get(id);
-    if (lease === undefined) return 'lease-expired';
+    if (lease === undefined || lease.remnantOf !== undefined) return 'lease-expired';
     return lease.principal === principal ? lease : 'forbidden';
+  }
+
+  /** Whether the lease has ended, and some of its keys still await their removal. */
+  hasRemnant(id: number): boolean {
+    return this.get(id)?.remnantOf !== undefined;
+  }
+
+  /** What watches get for the removal of a key of this overdue lease. */
+  eventOf(id: number): EndEvent {
+    return this.get(id)?.remnantOf ?? 'expired';
   }
 
   keyCountOf({ id }: Lease): number {
@@ -138,28 +172,42 @@ export class LeaseTable implements Table {
     return stateIn(this.#locks.queueOf(bytesToMapKey(name)), token) === 'held';
   }
 
-  /** Whether the links and the leased keys may take this much more memory. */
-  hasRoomFor(bytes: number): boolean {
-    const linkBytes = LINK_BYTES * (this.#links - this.#linksOfCuts);
-    const usedBytes = this.#keys.leased.bytes + this.#intents.reservedBytes + linkBytes;
-    return usedBytes + bytes <= LEASED_BYTES_PER_GROUP_MAX;
+  hasRoomForPart(header: EntryHeader | undefined): boolean {
+    return this.size - this.#inherited < shareIn(header, LEASES_PER_GROUP_MAX);
   }
 
-  /** Whether these writes, by the names of their keys, keep each lease and the group within their limits. */
-  hasRoomForKeys(writes: ReadonlyMap<string, { readonly record: Lifetime | undefined }>): boolean {
+  /** Whether the links and the leased keys may take this much more memory. */
+  hasRoomFor(bytes: number, header: EntryHeader | undefined): boolean {
+    const linkBytes = LINK_BYTES * (this.#links - this.#linksOfCuts);
+    const usedBytes = this.#keys.leased.bytes + this.#intents.reservedBytes + linkBytes;
+    return usedBytes + bytes <= shareIn(header, LEASED_BYTES_PER_GROUP_MAX);
+  }
+
+  /**
+   * Whether these writes, by the names of their keys, keep each lease and the group within their limits. What a split
+   * has left above a limit may be rewritten, but may not grow.
+   */
+  hasRoomForKeys(
+    writes: ReadonlyMap<string, { readonly record: Lifetime | undefined }>,
+    header: EntryHeader | undefined,
+  ): boolean {
     const { leased } = this.#keys;
-    const counts = new Map<number, number>();
+    const addedKeys = new Map<number, number>();
     let bytes = 0;
     const count = (lease: number | undefined, name: string, sign: number): void => {
       if (lease === undefined) return;
-      counts.set(lease, (counts.get(lease) ?? this.#promisedKeysOf(lease)) + sign);
+      addedKeys.set(lease, (addedKeys.get(lease) ?? 0) + sign);
       bytes += sign * leasedKeyBytes(name.length);
     };
     for (const [name, { record }] of writes) {
       count(leased.leaseOf(name), name, -1);
       count(record?.lease, name, 1);
     }
-    return [...counts.values()].every((keys) => keys <= LEASE_KEYS_MAX) && this.hasRoomFor(bytes);
+    const keepsExcess = hasRule(header, 'sharedLimits');
+    const keysMax = shareIn(header, LEASE_KEYS_MAX);
+    const fits = ([lease, keys]: [number, number]): boolean =>
+      (keepsExcess && keys <= 0) || this.#promisedKeysOf(lease) + keys <= keysMax;
+    return [...addedKeys].every(fits) && ((keepsExcess && bytes <= 0) || this.hasRoomFor(bytes, header));
   }
 
   /** Adds or replaces a part. A part may gain a claim, which then never changes. */
@@ -181,22 +229,25 @@ export class LeaseTable implements Table {
   }
 
   /**
-   * Ends the part, and reports `event` for each of its keys, which count as work of the entry. Returns their number.
+   * Ends the part, and reports `event` for each key that it removes. Those count as work of the entry. If the part has
+   * too many keys, a _remnant_ keeps the others. It is overdue, so they count as absent until expiry removes them.
+   * Returns the number of removed keys.
    */
-  end(lease: Lease, revision: Version, event: 'delete' | 'expired', context: ApplyContext): number {
+  end(lease: Lease, revision: Version, event: EndEvent, context: ApplyContext): number {
     const isLocked = this.#intents.size > 0 && this.#intents.isLocked(leaseLock(lease.id));
     this.#invariants.check(!isLocked, 'nothing ends a lease that an intent has locked');
     const { leased, changes } = this.#keys;
-    const keys = leased.keysOf(lease.id);
+    const keys = leased.keysOf(lease.id, ENDED_KEYS_MAX);
     const copies = isBounded(context) ? NAME_COPIES : 0;
     for (const key of keys) {
       this.#keys.remove(key, event, revision, context);
       context.workBytes += KEY_WORK_BYTES + copies * key.length;
     }
     const successor = this.#remove(lease);
+    if (leased.countOf(lease.id) > 0) this.set({ ...lease, ...ENDED, remnantOf: event });
     if (lease.claim !== undefined) changes.released(mapKeyToBytes(lease.claim.name), revision, lease.claim.token);
     // The empty name is the lease feed: see `WatchTarget`.
-    changes.released(NO_KEY, revision, lease.grantedAt);
+    if (lease.remnantOf === undefined) changes.released(NO_KEY, revision, lease.grantedAt);
     if (successor !== undefined) {
       this.grantLock(successor, revision, context);
       changes.granted(NO_KEY, revision, successor.token, NO_KEY);
@@ -240,7 +291,7 @@ export class LeaseTable implements Table {
 
   /** Reads what the end of the lease reads: the entry lists of its keys. */
   probeEnd(id: number, probe: ReadProbe): void {
-    for (const key of this.#keys.leased.keysOf(id)) this.#keys.probeIndexes(key, probe);
+    for (const key of this.#keys.leased.keysOf(id, ENDED_KEYS_MAX)) this.#keys.probeIndexes(key, probe);
   }
 
   /** Reads what `expire` reads. */
@@ -271,9 +322,9 @@ export class LeaseTable implements Table {
   /** Returns the number of keys that the lease counts as. */
   #expireOne(lease: Lease, context: ApplyContext): number {
     const revision = context.nextRevision();
-    const keys = this.end(lease, revision, 'expired', context);
+    const keys = this.end(lease, revision, this.eventOf(lease.id), context);
     if (keys === 0) context.workBytes += KEY_WORK_BYTES;
-    this.#expirations.add(1);
+    if (lease.remnantOf === undefined) this.#expirations.add(1);
     return Math.max(1, keys) + Math.floor(this.#keys.released.bytesAt(revision) / KEY_WORK_BYTES);
   }
 
@@ -303,7 +354,7 @@ export class LeaseTable implements Table {
     this.#atCut ??= this.inOrder().map((lease) => [lease, heirsOfKeys(lease, leased.namesOf(lease.id), heir.division)]);
     for (const [lease, keyHeirs] of this.#atCut) {
       const part = divideLease(lease, keyHeirs, heir);
-      if (part !== undefined) yield encodeRecord(leaseRecords, numberToName(part.id), part);
+      if (part !== undefined) yield encodeRecord(leaseRecords, numberToName(part.id), { ...part, isInherited: true });
     }
   }
 
@@ -346,6 +397,8 @@ export class LeaseTable implements Table {
   #index(lease: Lease): void {
     const before = this.#byId.get(lease.id);
     this.#byId.set(lease.id, lease);
+    if (before === undefined) this.#ids.add(lease.id);
+    if (before === undefined && lease.isInherited) this.#inherited += 1;
     if (lease.ttlMs === DROPPED_TTL_MS) this.#keys.leased.dropped.add(lease.id);
     if (before === undefined && lease.principal !== 0)
       this.#byPrincipal.set(
@@ -364,6 +417,8 @@ export class LeaseTable implements Table {
     const { id, links, claim, principal } = lease;
     this.#records.remove(numberToName(id));
     this.#byId.delete(id);
+    this.#ids.delete(id);
+    if (lease.isInherited) this.#inherited -= 1;
     this.#keys.leased.dropped.delete(id);
     const own = this.#byPrincipal.get(principal);
     if (own?.delete(id) === true && own.size === 0) this.#byPrincipal.delete(principal);

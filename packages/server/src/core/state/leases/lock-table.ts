@@ -8,13 +8,14 @@
 import type { Version } from '@kvorum/common';
 import { countBefore } from '../../storage/key-order.ts';
 import type { Claim } from './lease-record.ts';
+import { SortedSet } from './sorted-set.ts';
 
 export type ClaimState = 'held' | 'waiting' | 'gone';
 
 export class LockTable {
   readonly #queues = new Map<string, Claim[]>();
   /** The keys of `#queues`, sorted. Map keys sort as their bytes do. */
-  readonly #names: string[] = [];
+  readonly #names = new SortedSet<string>();
   #claims = 0;
 
   /** The number of claims of all locks. */
@@ -27,9 +28,8 @@ export class LockTable {
   }
 
   /** The names of the locks from `start` on, in order. */
-  *namesFrom(start: string): Iterable<string> {
-    for (let place = this.#placeOfName(start); place < this.#names.length; place += 1)
-      yield this.#names[place] as string;
+  namesFrom(start: string): Iterable<string> {
+    return this.#names.from(start);
   }
 
   claimOf(name: string, token: Version): Claim | undefined {
@@ -43,7 +43,7 @@ export class LockTable {
     const queue = this.#queues.get(claim.name);
     if (queue === undefined) {
       this.#queues.set(claim.name, [claim]);
-      this.#names.splice(this.#placeOfName(claim.name), 0, claim.name);
+      this.#names.add(claim.name);
     } else queue.push(claim);
     this.#claims += 1;
   }
@@ -53,12 +53,8 @@ export class LockTable {
     const queue = this.#queues.get(name) ?? [];
     const place = placeOf(queue, token);
     this.#claims -= queue.splice(place, 1).length;
-    if (queue.length === 0 && this.#queues.delete(name)) this.#names.splice(this.#placeOfName(name), 1);
+    if (queue.length === 0 && this.#queues.delete(name)) this.#names.delete(name);
     return place < permits ? queue[permits - 1] : undefined;
-  }
-
-  #placeOfName(name: string): number {
-    return countBefore(this.#names.length, (place) => (this.#names[place] as string) < name);
   }
 }
 

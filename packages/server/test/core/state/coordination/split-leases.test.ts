@@ -247,7 +247,7 @@ describe('a cut', () => {
     for (const key of names(8)) groups.put(key, leaseId(1));
     const hasFormerRoom = (): boolean => {
       const { leases, keys } = groups.at(1).state.coordination.tables;
-      return leases.hasRoomFor(LEASED_BYTES_PER_GROUP_MAX - keys.leased.bytes - LINK_BYTES);
+      return leases.hasRoomFor(LEASED_BYTES_PER_GROUP_MAX - keys.leased.bytes - LINK_BYTES, VERSION_5);
     };
     expect(hasFormerRoom()).toBe(true);
     for (const factor of [16, 2]) {
@@ -257,7 +257,10 @@ describe('a cut', () => {
     }
     groups.revoke(leaseId(1));
     const { leases } = groups.at(1).state.coordination;
-    expect([0, 1].map((excess) => leases.hasRoomFor(LEASED_BYTES_PER_GROUP_MAX + excess))).toEqual([true, false]);
+    expect([0, 1].map((excess) => leases.hasRoomFor(LEASED_BYTES_PER_GROUP_MAX + excess, VERSION_5))).toEqual([
+      true,
+      false,
+    ]);
   });
 
   it('gives every heir the stored result of a grant', () => {
