@@ -23,7 +23,9 @@ const WARM_UP_MS = 30_000;
 
 const comparisons = { watch, latency, lock, transaction };
 /** These run on Kvorum alone, and in this order, because `leases` kills a server. */
-const others = { spanning, transfers, backup, expiry, leases };
+const others = { backup, expiry, leases };
+/** These need several partitions, so they get a cluster of their own. */
+const acrossPartitions = { spanning, transfers };
 const PARTS = `
 Parts:
   watch        events/s to many watchers of one prefix
@@ -37,11 +39,17 @@ Parts:
   leases       leases that are lost when a leader is killed`;
 
 const command = benchmark('coordination', 'Measures watches, locks, transactions, TTLs and leases, beside etcd.')
-  .addArgument(new Argument('[parts...]', 'default: all').choices(Object.keys({ ...comparisons, ...others })))
+  .addArgument(
+    new Argument('[parts...]', 'default: all').choices(Object.keys({ ...comparisons, ...acrossPartitions, ...others })),
+  )
   .option('--without-etcd', 'measure only Kvorum; etcd needs its server, Go and its Go sources')
   .option('--turns <n>', 'of each store, after one to warm up', positiveInteger, 5)
   .option('--turn-ms <ms>', 'length of a turn, except in watch', positiveInteger, 2000)
-  .option('--partitions <n>', "of Kvorum's cluster", positiveInteger, 12)
+  .option(
+    '--partitions <n>',
+    "of Kvorum's cluster, instead of the default; for spanning and transfers: 12",
+    positiveInteger,
+  )
   .option('--watchers <n>', 'watchers of the prefix', positiveInteger, 1000)
   .option('--clients <n>', 'clients over which the watchers are spread', positiveInteger, 10)
   .option('--puts <n>', 'puts of a turn in watch', positiveInteger, 500)
@@ -61,9 +69,12 @@ const flags = command.opts();
 const chosen = (parts) =>
   Object.values(parts).filter(({ name }) => !command.args.length || command.args.includes(name));
 
-const store = await kvorum.start({ partitions: flags.partitions });
-const drivers = [new Driver(store)];
-await drivers[0].run({ ...COMMON, operation: 'put', outstanding: 16, ms: WARM_UP_MS });
+if (chosen(acrossPartitions).length > 0) {
+  const driver = await startKvorum(flags.partitions ?? 12);
+  for (const part of chosen(acrossPartitions)) await part(driver.store.cluster, flags);
+  await Driver.stop([driver]);
+}
+const drivers = chosen({ ...comparisons, ...others }).length > 0 ? [await startKvorum(flags.partitions)] : [];
 let printRow;
 if (chosen(comparisons).length > 0) {
   if (!flags.withoutEtcd) drivers.push(...(await startEtcd()));
@@ -72,8 +83,14 @@ if (chosen(comparisons).length > 0) {
   for (const part of chosen(comparisons)) await part(flags);
   await Driver.stop(drivers.splice(1));
 }
-for (const part of chosen(others)) await part(store.cluster, flags);
+for (const part of chosen(others)) await part(drivers[0].store.cluster, flags);
 await Driver.stop(drivers);
+
+async function startKvorum(partitions) {
+  const driver = new Driver(await kvorum.start({ partitions }));
+  await driver.run({ ...COMMON, operation: 'put', outstanding: 16, ms: WARM_UP_MS });
+  return driver;
+}
 
 /** etcd is loaded in two ways, because either can be faster: through all members, and through its leader alone. */
 async function startEtcd() {

@@ -63,7 +63,10 @@ async function failServers(nodes) {
   await Promise.all(cluster.founders.slice(0, -1).map((index) => cluster.launch(index, '/livez')));
   const launch = (index) => cluster.launch(index, '/healthz').then(() => cluster.untilHealthy());
   record('Formation after the last start', await millisecondsOf(() => launch(nodes - 1)), FORMATION_MS_BOUND);
-  const isBalanced = () => cluster.leaderships().then((led) => Math.max(...led) - Math.min(...led) <= 1);
+  const { layout } = await cluster.connect();
+  const isAtHome = (led) =>
+    layout.singleLeader === undefined ? Math.max(...led) - Math.min(...led) <= 1 : led[0] === layout.groups.length;
+  const isBalanced = () => cluster.leaderships().then(isAtHome);
   const untilBalanced = () => until('balanced leadership', isBalanced, 100);
   await untilBalanced();
   await underLoad(cluster, async (outageOf) => {

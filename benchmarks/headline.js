@@ -22,7 +22,11 @@ const FIRST_WARM_UP_FACTOR = 4;
 
 const flags = benchmark('headline', 'Measures Kvorum beside etcd, if that is installed, and the limit of replication.')
   .option('--rows <list>', `the rows to measure, of 1 to ${loads.length}`, numbers(1, loads.length))
-  .option('--partitions <list>', 'the first number is compared with any others', numbers(1, PARTITIONS_MAX), [12])
+  .option(
+    '--partitions <list>',
+    'instead of the default; the first is compared with any others',
+    numbers(1, PARTITIONS_MAX),
+  )
   .option('--keys <n>', 'different keys', positiveInteger, 100_000)
   .option('--value-bytes <n>', 'of each value, unless the row names a size', positiveInteger, 100)
   .option('--turns <n>', 'of each row', positiveInteger, 5)
@@ -40,7 +44,7 @@ const chosen = (flags.rows?.map((row) => loads[row - 1]) ?? loads)
 process.stderr.write('starting and filling the stores\n');
 const drivers = [];
 for (const { name, start = kvorum.start, ...options } of contenders()) {
-  const store = await start({ partitions: flags.partitions[0], ...options });
+  const store = await start({ partitions: flags.partitions?.[0], ...options });
   // etcd is fastest when its Go client talks to the leader alone.
   const atLeader = store.clients.filter(({ isAtLeader }) => isAtLeader);
   for (const client of atLeader.length > 0 ? atLeader : store.clients)
@@ -67,7 +71,9 @@ await Driver.stop(drivers);
 
 /** The first is this checkout. */
 function contenders() {
-  const others = flags.partitions.slice(1).map((partitions) => ({ name: `${partitions} partitions`, partitions }));
+  const others = (flags.partitions ?? [])
+    .slice(1)
+    .map((partitions) => ({ name: `${partitions} partitions`, partitions }));
   if (others.length === 0) {
     if (spawnSync('etcd', ['--version']).error === undefined) others.push({ name: 'etcd', start: etcd.start });
     else process.stderr.write('etcd is not on the PATH, so the table has no columns for it\n');

@@ -24,7 +24,7 @@ const everyLoad = Object.keys(loads);
 const flags = benchmark('memory', 'Measures the peak memory of servers under a mix of greedy clients.')
   .option('--budgets <list>', 'in MiB; one run for each', numbers(256, 65_536), [256, 512])
   .option('--loads <names>', everyLoad.join(', '), names(everyLoad), everyLoad)
-  .option('--partitions <n>', 'number of data groups', positiveInteger, 12)
+  .option('--partitions <n>', "number of data groups, instead of the servers' default", positiveInteger)
   .option('--seconds <n>', 'how long the loads last', positiveInteger, 30)
   .option('--warm-up <n>', 'seconds of the loads before the bystander starts', positiveInteger, 20)
   .parse()

@@ -45,7 +45,7 @@ const flags = benchmark('queues', 'Measures BullMQ and lone Redis commands. Need
   .option('--concurrency <n>', 'of each worker of the concurrent load', positiveInteger, 100)
   .option('--jobs <n>', 'in a turn of the concurrent load', positiveInteger, 5000)
   .option('--backlog <n>', 'jobs that wait in the long queue of the concurrent load', positiveInteger, 100_000)
-  .option('--partitions <n>', 'of the cluster', positiveInteger, 12)
+  .option('--partitions <n>', "of the cluster, instead of the servers' default", positiveInteger)
   .option('--turns <n>', 'of each side, after three to warm up', positiveInteger, 5)
   .parse()
   .opts();

@@ -20,7 +20,7 @@ const run = promisify(execFile);
 const flags = benchmark('redis', 'Measures SET and GET on the Redis port. Needs redis-server and redis-benchmark.')
   .option('--connections <n>', 'of redis-benchmark', positiveInteger, 50)
   .option('--pipeline <n>', 'commands in flight on each connection, in the pipelined rows', positiveInteger, 16)
-  .option('--partitions <n>', 'of the cluster', positiveInteger, 12)
+  .option('--partitions <n>', "of the cluster, instead of the servers' default", positiveInteger)
   .option('--turns <n>', 'of each side, for each row', positiveInteger, 5)
   .option('--requests <n>', 'in a turn; four times as many if pipelined', positiveInteger, 20_000)
   .parse()

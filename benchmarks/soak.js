@@ -34,6 +34,8 @@ const figures = {
 };
 
 const cluster = await Cluster.start({
+  // Two-phase commit has state of its own, which must level off too.
+  partitions: 12,
   flags: ['--redis-port', 0, ...(flags.defaultSettings ? [] : ['--memory', SMALL_MEMORY])],
   environmentOf: () => REPORTS_LIVE_HEAP,
 });

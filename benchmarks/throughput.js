@@ -30,7 +30,7 @@ const flags = benchmark('throughput', 'Measures throughput, latency and cost of 
   .option('--clients <list>', 'processes that load the servers', numbers(1, 64), [1])
   .option('--connected <list>', 'clients in each process, with connections of their own', numbers(1, 10_000), [1])
   .option('--nodes <list>', 'servers', numbers(1, NODES_MAX), [3])
-  .option('--partitions <list>', 'groups that the keys are spread over', numbers(1, PARTITIONS_MAX), [12])
+  .option('--partitions <list>', "groups of keys, instead of the servers' default", numbers(1, PARTITIONS_MAX))
   .option('--against <stores>', 'etcd, redis: they get the same put, get and mixed', names(['etcd', 'redis']), [])
   .option('--turns <n>', 'of each row', positiveInteger, 5)
   .option('--turn-ms <ms>', 'how long each is', positiveInteger, 2000)
@@ -63,7 +63,7 @@ Columns, each the median of the turns:
 /** The values and the unit of each dimension besides the operation. The first three need new servers. */
 const dimensions = [
   ['nodes', flags.nodes, 'nodes'],
-  ['partitions', flags.partitions, 'partitions'],
+  ['partitions', flags.partitions ?? [undefined], 'partitions'],
   ['clients', flags.clients, 'clients'],
   ['keys', flags.keys, 'keys'],
   ['valueBytes', flags.valueBytes, 'bytes'],
@@ -73,7 +73,7 @@ const dimensions = [
 const varied = dimensions.filter(({ values }) => values.length > 1);
 
 if (flags.traceRequests) {
-  const [partitions, valueBytes, keys] = [flags.partitions[0], flags.valueBytes[0], flags.keys[0]];
+  const [partitions, valueBytes, keys] = [flags.partitions?.[0], flags.valueBytes[0], flags.keys[0]];
   await traceRequests({ partitions, valueBytes, keys, warmUpMs: flags.warmUp * 1000, ms: flags.turns * flags.turnMs });
   process.exit();
 }

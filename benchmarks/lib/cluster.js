@@ -38,12 +38,12 @@ export class Cluster {
   /**
    * Chooses the addresses and starts nothing. `flags` are further flags of the founders and `commonFlags` of all
    * servers, `secured` turns on TLS and tokens, `checkout` has the program, and `environmentOf(index)` returns further
-   * environment variables of a server.
+   * environment variables of a server. Without `partitions`, the cluster has the default shape of its release.
    */
   static async plan({
     nodes = 3,
     spares = 0,
-    partitions = 12,
+    partitions,
     flags = [],
     commonFlags = [],
     secured,
@@ -55,7 +55,8 @@ export class Cluster {
     cluster.addresses = cluster.ports.map((port) => `${HOST}:${port}`);
     cluster.founders = [...Array(nodes).keys()];
     cluster.access = { servers: cluster.addresses.slice(0, nodes) };
-    const founderFlags = ['--cluster-size', nodes, '--partitions', partitions, ...flags];
+    const founderFlags = ['--cluster-size', nodes, ...flags];
+    if (partitions !== undefined) founderFlags.push('--partitions', partitions);
     const securityFlags = secured ? await cluster.#secure() : [];
     cluster.#options = { founderFlags, commonFlags: [...commonFlags, ...securityFlags], checkout, environmentOf };
     return cluster;

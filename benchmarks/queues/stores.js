@@ -15,13 +15,14 @@ const atPort = (port) => ({ connection: { host: HOST, port } });
 /** With `hasSingleLeader`, the node of the first client leads every partition. */
 export async function kvorumStore({ partitions, checkout, hasSingleLeader = false }) {
   const cluster = await Cluster.start({ partitions, checkout, flags: ['--redis-port', 0] });
-  if (hasSingleLeader) await leadFromFirstNode(cluster, partitions);
+  if (hasSingleLeader) await leadFromFirstNode(cluster);
   const statuses = await Promise.all(cluster.founders.map((node) => cluster.status(node)));
   const clients = statuses.map(({ redisPort }) => atPort(redisPort));
+  const [ledByFirst] = await cluster.leaderships();
   return {
     pids: cluster.pids,
     clients,
-    bestClients: hasSingleLeader ? clients.slice(0, 1) : clients,
+    bestClients: ledByFirst === statuses[0].groups.length ? clients.slice(0, 1) : clients,
     async usage() {
       const metric = await cluster.metrics();
       const mainUs = cluster.pids.map((pid) => usageOf(pid).mainUs);
@@ -31,11 +32,12 @@ export async function kvorumStore({ partitions, checkout, hasSingleLeader = fals
   };
 }
 
-async function leadFromFirstNode(cluster, partitions) {
+async function leadFromFirstNode(cluster) {
   const admin = await cluster.connect();
   await admin.cluster.change({ type: 'leaders', mode: 'single', node: cluster.addresses[0] });
+  const groups = admin.layout.groups.length;
   await admin.close();
-  await until('a single leader', async () => (await cluster.leaderships())[0] === partitions + 1);
+  await until('a single leader', async () => (await cluster.leaderships())[0] === groups);
 }
 
 export async function redisStore() {
