@@ -55,7 +55,7 @@ export async function listOutputs(kvorum: Program, { commandTable }: ClientComma
   writeFileSync(path.join(kvorum.cwd, 'users.csv'), 'key,value\n1,Anna\n');
   const formed = await withServer(
     kvorum,
-    ['--cluster-size', '1', '--data-dir', 'formed', ...PATIENT],
+    ['--cluster-size', '1', '--partitions', '12', '--data-dir', 'formed', ...PATIENT],
     async (address) => {
       await healthy(address);
       return [

@@ -105,6 +105,11 @@ test.each(Object.entries({ docker, compose, systemd, systemdTemplate, kubernetes
       expect(await status(ip, '/metrics')).toBe(401);
     }
 
+    const inspect = ['kvorum', 'cluster', 'status', '--json', '-s', `${nodes[0]?.names.at(-1)}:45678`];
+    const [partitions, mode] = nodes.length <= 3 ? [1, 'single'] : [12, 'even'];
+    const shape: unknown = JSON.parse((await run(inspect, 'application', dns, credentials)).stdout);
+    expect(shape).toMatchObject({ partitions, leaders: { mode } });
+
     const keys = [...'abcdefghijkl'];
     const client = (host: string | undefined, script: string[]) => [
       'kvorum',

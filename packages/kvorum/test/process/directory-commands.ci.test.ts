@@ -44,7 +44,7 @@ test('commands share the server of an open directory, and start one for a closed
   await db.close();
 
   const { out } = await kvorum(bench, ['cluster', 'status', '-s', directory]);
-  expect(out).toContain('13 of 13 with a leader');
+  expect(out).toContain('2 of 2 with a leader');
   expect(out).toMatch(/^n1 +\(embedded\) /m);
   expect(readFileSync(path.join(directory, 'server.log'), 'utf8')).toContain('n1 at (embedded) joined');
   const backup = await kvorum(bench, ['client', '--json', 'backup', 'saved.kvorum'], { KVORUM_URL: 'data' });

@@ -177,7 +177,7 @@ describe.runIf(isLinux)('sharing', () => {
     };
     const opener = new Opener(bench, 'key', directory, { env: { ...process.env, ...variables } });
     expect(await opener.close()).toEqual(SUCCESS);
-    expect(readFileSync(path.join(directory, 'server.log'), 'utf8')).toContain('12 partitions');
+    expect(readFileSync(path.join(directory, 'server.log'), 'utf8')).toMatch(/\b1 partition\b/);
   });
 
   test('a cancelled open leaves no server', async () => {

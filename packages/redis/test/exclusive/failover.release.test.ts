@@ -26,7 +26,7 @@ const shared = sharedBench();
 let servers: Awaited<ReturnType<typeof formRedisCluster>>;
 
 beforeAll(async () => {
-  servers = await formRedisCluster(shared, PLACES.length, { partitions: 4 });
+  servers = await formRedisCluster(shared, PLACES.length, { partitions: 'default' });
 }, 2 * WAIT_MS_MAX);
 
 /** Fails only if the count stops rising, however slow the machine is. */

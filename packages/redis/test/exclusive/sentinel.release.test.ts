@@ -113,7 +113,7 @@ it.runIf(hasLibraries)('a node with --redis-failover has no Redis connections wh
 });
 
 it('node-redis and ioredis read from replicas, also after one is paused or killed, or becomes the primary', async () => {
-  const servers = await formRedisCluster(testBench(), 3, { partitions: 2 });
+  const servers = await formRedisCluster(testBench(), 3, { partitions: 'default' });
   const { cluster, ports } = servers;
   const sentinels = ports.map((port) => ({ host: HOST, port }));
   const pooled = createSentinel({

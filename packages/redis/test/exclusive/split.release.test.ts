@@ -15,7 +15,7 @@ const partitionsOf = ({ layout }: Client): number => (layout?.groups.length ?? 1
 
 it('splits one partition into 4 and then 12, while leaders are killed', { timeout: TIMEOUT_MS }, async () => {
   const bench = testBench();
-  const { cluster, ports, start } = await formRedisCluster(bench, 3, { partitions: 1 });
+  const { cluster, ports, start } = await formRedisCluster(bench, 3, { partitions: 'default' });
   const admin = await cluster.connect(PATIENT);
   const load = Load.withCounters(bench, [await cluster.connect(PATIENT)]);
   const workloads = [

@@ -1,6 +1,6 @@
 /**
- * A bank over 12 partitions on real servers keeps its total in every snapshot and in every restored backup, while nodes
- * are killed, paused, added and drained. Each round has all of these faults.
+ * A bank over one or 12 partitions on real servers keeps its total in every snapshot and in every restored backup,
+ * while nodes are killed, paused, added and drained. Each round has all of these faults.
  */
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -9,7 +9,7 @@ import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { contentsOf, PATIENT, startBank, unlessSnapshotFails } from '@kvorum/test-support/servers/bank';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import type { ClusterNode } from '@kvorum/test-support/servers/cluster-node';
-import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { Cluster, SHAPES } from '@kvorum/test-support/servers/cluster';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { isPosix } from '@kvorum/test-support/servers/platform';
 import { print } from '@kvorum/test-support/servers/print';
@@ -17,19 +17,20 @@ import { print } from '@kvorum/test-support/servers/print';
 const ROUNDS = completeOr(6, 1);
 const CLEAN_UP_MS = 5000;
 
-it.runIf(isPosix)(
-  'transfers keep their total and write order through kills, pauses, adds and drains',
+it.runIf(isPosix).each(SHAPES)(
+  'transfers keep their total and write order through kills, pauses, adds and drains (partitions: %s)',
   { timeout: 300_000 * ROUNDS },
-  async () => {
+  async (partitions) => {
     const bench = testBench();
     const [cluster, target] = await Promise.all([
-      Cluster.form(bench, 3, { partitions: 12 }),
+      Cluster.form(bench, 3, { partitions }),
       Cluster.form(bench, 1, { partitions: 2 }),
     ]);
     const members = [...cluster.nodes];
     const restorer = await target.connect(PATIENT);
     const bank = await startBank(cluster);
     const { workers, auditor } = bank;
+    expect(auditor.layout.groups).toHaveLength(partitions === 'default' ? 2 : 13);
     workers.repeat('backup', 200, async () => {
       const backup = await unlessSnapshotFails(() => buffer(auditor.backup({ snapshot: true })));
       await restorer.restore(() => Readable.from([backup]));

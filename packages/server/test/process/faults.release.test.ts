@@ -127,7 +127,8 @@ async function endureFaults(seed: number): Promise<void> {
 async function endure(seed: number, bench: Bench): Promise<void> {
   const noise = new Noise(seed);
   const between = ([min, max]: readonly [number, number]): number => min + noise.below(max - min);
-  const cluster = await Cluster.plan(bench, seed % 3 === 0 ? 5 : 3, { partitions: 4, flags: behindLinks });
+  const partitions = seed % 3 === 1 ? 'default' : 4;
+  const cluster = await Cluster.plan(bench, seed % 3 === 0 ? 5 : 3, { partitions, flags: behindLinks });
   const links = await Links.between(cluster);
   const disk = smallDisk(bench, `node-${cluster.address(0).port}`, DISK_MIB);
   const possible: Record<string, Fault> = { ...faults };

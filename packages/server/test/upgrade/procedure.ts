@@ -118,5 +118,5 @@ export async function expectUpgradeFrom(old: Release) {
   expect(await status(cluster, old)).toMatchObject({ upgrade: 'none' });
   await check();
   await expectCoordination();
-  await expectEveryCall(await form(current, current, current), old, current);
+  await expectEveryCall(await Cluster.form(testBench(), 3, { partitions: 'default' }), old, current);
 }

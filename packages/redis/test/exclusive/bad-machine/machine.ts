@@ -50,6 +50,8 @@ export class Machine {
       { wrapper: [...this.#network.wrapperOf(this.host), ...this.disk.wrapper] },
       ...['--host', this.host, '--port', `${PORT}`, '--seeds', seeds.join(), '--data-dir', this.directory],
       ...['--redis-port', `${REDIS_PORT}`, '--redis-failover'],
+      // Every victim must lead some partitions.
+      ...['--partitions', '12'],
     );
   }
 }
