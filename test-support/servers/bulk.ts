@@ -4,11 +4,8 @@ import { expect } from 'vitest';
 
 const BULK_VALUE_BYTES = 64 * 1024;
 const BULK_PUTS_IN_FLIGHT = 16;
-/**
- * Every partition outgrows its retained log, so a newcomer needs a snapshot. The rate limit makes that last about half
- * a second.
- */
-export const SNAPSHOT_BULK_MIB = 9;
+/** Written twice, this outgrows the 48 MiB of log that a node retains, so a newcomer needs a snapshot of each group. */
+export const SNAPSHOT_BULK_MIB = 33;
 
 /**
  * Writes this much data twice, so that the logs grow faster than the state. Returns a check that a client reads all of

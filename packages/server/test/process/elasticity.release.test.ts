@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'no
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { testBench } from '@kvorum/test-support/servers/bench';
-import { SNAPSHOT_BULK_MIB, writeBulk } from '@kvorum/test-support/servers/bulk';
+import { writeBulk } from '@kvorum/test-support/servers/bulk';
 import type { ClusterNode } from '@kvorum/test-support/servers/cluster-node';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
@@ -131,7 +131,7 @@ it('rolls an add back when the disk of the target fills up, and repeats it once 
   const contact = cluster.node(0);
   const spare = await cluster.spare(contact, { flags: ['--data-dir', path.join(disk, 'data')] });
   const client = await contact.connect();
-  const expectBulk = await writeBulk(client, SNAPSHOT_BULK_MIB);
+  const expectBulk = await writeBulk(client, 9);
   const load = Load.withCounters(cluster.bench, [client]);
   const filler = path.join(disk, 'filler');
   const { bavail, bsize } = statfsSync(disk);

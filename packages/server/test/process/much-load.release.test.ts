@@ -35,14 +35,14 @@ it('values of 1 MiB and small ones of one client do not starve each other', asyn
   await small.check(client);
 });
 
-it.runIf(isPosix)('a paused follower blocks none of 600 large writes, and catches up afterwards', async () => {
+it.runIf(isPosix)('a paused follower blocks none of 900 large writes, and catches up afterwards', async () => {
   const cluster = await Cluster.form(testBench(), 3, { partitions: 1 });
   const writer = cluster.client();
   await writer.put('first', 'v');
   const statuses = await cluster.statuses();
   const follower = cluster.server(statuses.findIndex(({ groups }) => groups[1]?.leading === false));
   follower.signal('SIGSTOP');
-  for (let n = 0; n < 600; n += 1) await writer.put(`key-${n % 10}`, 'v'.repeat(64 * 1024));
+  for (let n = 0; n < 900; n += 1) await writer.put(`key-${n % 10}`, 'v'.repeat(64 * 1024));
   follower.signal('SIGCONT');
   // The replica snapshot has the history of all those writes, and a node that is short of CPU fetches it more slowly.
   expect((await cluster.caughtUp(4 * WAIT_MS_MAX)).get(1)).toHaveLength(3);
