@@ -104,8 +104,8 @@ export interface Layout {
   readonly removed?: readonly RemovedNode[] | undefined;
   /**
    * Present while one node leads every group that it hosts (`kvorum cluster set leaders single`), which needs cluster
-   * version 7. `preferred` is the member that the operator has named for that, if any. `isDefault` means that the cluster
-   * was formed with the setting and no operator has chosen it, so a split ends it. That needs cluster version 8.
+   * version 7. `preferred` is the member that the operator has named for that, if any. `isDefault` means that no
+   * operator has chosen the setting, so a split ends it. That needs cluster version 8.
    */
   readonly singleLeader?:
     | { readonly preferred?: NodeId | undefined; readonly isDefault?: true | undefined }
