@@ -37,7 +37,7 @@ import type { ClientLink } from '../requests/client-endpoint.ts';
 import { ClientEndpoint } from '../requests/client-endpoint.ts';
 import { KeyValueMachine } from '../state/key-value-machine.ts';
 import { RecordCache } from '../state/key-value/record-cache.ts';
-import { endOfStream, refuseOutdated } from './outdated-clients.ts';
+import { endOfStream, explainingLimits, refuseOutdated } from './outdated-clients.ts';
 import { nodeStatus } from './status.ts';
 import { describeUncredited } from './uncredited-warning.ts';
 import { NEWEST_VERSION, PREVIOUS_VERSION, versionOf } from '../layout/cluster-version.ts';
@@ -161,8 +161,10 @@ export class NodeCore {
     });
     this.#endpoint = new ClientEndpoint(
       (body, responder, link) => {
-        const refused = link.dialect.knowsSplits ? undefined : refuseOutdated(link.dialect, body, local.knownLayout);
-        if (refused === undefined) this.#requests.dispatch(body, responder, link);
+        if (link.dialect.knowsSplits) return this.#requests.dispatch(body, responder, link);
+        const layout = local.knownLayout;
+        const refused = refuseOutdated(link.dialect, body, layout);
+        if (refused === undefined) this.#requests.dispatch(body, explainingLimits(responder, body, layout), link);
         else responder.reply(refused);
       },
       () => this.#loop.schedule(),

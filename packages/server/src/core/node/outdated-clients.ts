@@ -1,9 +1,11 @@
 /**
- * Refuses the clients of the previous release once the cluster has split, because they cannot route its keys.
- * Stateless. The web server refuses their new connections.
+ * Refuses the clients of the previous release once the cluster has split, because they cannot route its keys. The web
+ * server refuses their new connections. Until then, they are told the limits that they cannot know. Stateless.
  */
-import type { Dialect, Layout, ReplyBody, RequestBody } from '@kvorum/common';
+import type { CommandOutcome, Dialect, Layout, ReplyBody, RequestBody } from '@kvorum/common';
+import { failureText } from '@kvorum/common';
 import { refusal } from '../messages/replies.ts';
+import type { Responder } from '../requests/responder.ts';
 
 /** The answer to a request of a client that cannot use the layout; undefined if the request may be served. */
 export function refuseOutdated(dialect: Dialect, body: RequestBody, layout: Layout | undefined): ReplyBody | undefined {
@@ -17,4 +19,21 @@ export function refuseOutdated(dialect: Dialect, body: RequestBody, layout: Layo
 /** A watch of the previous release would take `unsupported-version` for a lagging node, and retry forever. */
 export function endOfStream(reason: string): ReplyBody {
   return refusal('unsupported', reason);
+}
+
+/**
+ * Such a client explains a failed `limit-exceeded` with the limits of twelve partitions, but shows the message of a
+ * refusal. The returned responder turns the one into the other, if this cluster has other limits.
+ */
+export function explainingLimits(responder: Responder, body: RequestBody, layout: Layout | undefined): Responder {
+  if (body.type !== 'group' || body.request.type !== 'execute') return responder;
+  const explained = (outcome: CommandOutcome): CommandOutcome => {
+    const result = outcome.type === 'verdict' ? outcome.outcome : outcome;
+    if (result.type !== 'failed' || result.code !== 'limit-exceeded') return outcome;
+    const message = failureText(result.code, layout);
+    return message === failureText(result.code) ? outcome : { type: 'refused', code: result.code, message };
+  };
+  const reply = (answer: ReplyBody): void =>
+    responder.reply(answer.type === 'results' ? { ...answer, results: answer.results.map(explained) } : answer);
+  return { reply, push: reply, credit: 0, isAbandoned: () => responder.isAbandoned(), onCredit: () => undefined };
 }
