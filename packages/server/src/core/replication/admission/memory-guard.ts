@@ -15,8 +15,9 @@
  * State: the groups that wait under rules 2 and 3, and those that go next. Invariant: while a group waits, a flush or a
  * WAL write is in flight.
  */
-import type { CommandCursor, GroupId, GroupRequest, Limits } from '@kvorum/common';
+import type { CommandCursor, GroupId, GroupRequest, Layout, Limits } from '@kvorum/common';
 import { METADATA_GROUP, nodeName, RETRY_AFTER_MS_MAX } from '@kvorum/common';
+import { shareOf } from '@kvorum/common/internal';
 import type { Refused } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
 import type { GuardedReplica } from './guarded-replica.ts';
@@ -31,6 +32,7 @@ export interface MemoryGuardHost {
   readonly replicas: { readonly size: number };
   readonly flusher: { readonly unwrittenBytes: number; hurry(): void };
   readonly loop: { readonly uncommittedBytes: number; scheduleAfterCommit(): void; wake(group: GroupId): void };
+  layout(): Layout;
 }
 
 const SMALL_REQUEST_BYTES = 4096;
@@ -45,8 +47,8 @@ const LEASE_BYTES_MIN = 4 * 1024 * 1024;
 /** The fraction of `keptReplyBytesPerNodeMax` up to which a group's kept replies are not what has filled the memory. */
 const KEPT_REPLY_SHARE = 1 / 4;
 /**
- * The number of leases, lock claims and leased keys that a token may always have in a group, whatever other tokens
- * hold.
+ * The number of leases, lock claims and leased keys that a token may always have in a group, per share, whatever
+ * other tokens hold.
  */
 const FEW_LEASES = 64;
 /** The same for the memory of a token's registrations. */
@@ -132,7 +134,8 @@ export class MemoryGuard {
       return !isModest && indexes.bytes * replicas.size > LEASE_BYTES_MIN ? 'drop unused indexes' : undefined;
     }
     if (addsToLeases(cursor)) {
-      const isModest = principal !== 0 && logState.coordination?.leases.hasFewerThan(FEW_LEASES, principal) === true;
+      const few = shareOf(FEW_LEASES, this.#host.layout().groups.length - 1);
+      const isModest = principal !== 0 && logState.coordination?.leases.hasFewerThan(few, principal) === true;
       return !isModest && logState.leaseBytes * replicas.size > LEASE_BYTES_MIN ? 'end leases and locks' : undefined;
     }
     if (memory?.isFull !== true || logState.keptReplyBytes <= KEPT_REPLY_SHARE * limits.keptReplyBytesPerNodeMax)

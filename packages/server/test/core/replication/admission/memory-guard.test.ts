@@ -23,6 +23,7 @@ function rig() {
     budgets: { limitsOf: () => undefined },
     disk: { isFull: false },
     replicas: { size: 4 },
+    layout: () => ({ groups: { length: 13 } }),
     flusher: { unwrittenBytes: 0, hurry: vi.fn() },
     loop: { uncommittedBytes: 0, scheduleAfterCommit: vi.fn(), wake: vi.fn() },
   };
@@ -112,6 +113,9 @@ test('full memory refuses a new lease to a token that holds 64, but not to one t
     guard.refusalOf(replica, { ...execute([grant(99)]), group: 1, principal })?.code;
   expect([0, 7, 8].map(codeOf)).toEqual(['busy', 'busy', undefined]);
   group.run(revoke(1), 7);
+  expect(codeOf(7)).toBeUndefined();
+  group.run(grant(1), 7);
+  host.layout = () => ({ groups: { length: 2 } });
   expect(codeOf(7)).toBeUndefined();
 });
 

@@ -45,6 +45,7 @@ export function wireRequests({ ports, options, loop, upcalls }: Wiring, shared: 
     replicas,
     flusher,
     loop,
+    layout: () => shared.layout(),
   });
 
   const admit: RouterHost['admit'] = (replica, request, waiter, type) => {
