@@ -32,7 +32,7 @@ export function replay(
   entries: readonly DecidedEntry[],
   address: GroupAddress,
   routing: Routing,
-  { sessionWindowMax }: Limits,
+  { sessionWindowMax, sessionSharesMax }: Limits,
 ): GroupModel {
   const model = new GroupModel();
   const sessions = new Map<number, Session>();
@@ -90,7 +90,9 @@ export function replay(
     if (entry.payload === undefined) continue;
     const batch = decodeBatch(entry.payload);
     const { header } = batch;
-    windowMax = header && hasRule(header, 'sharedLimits') ? shareOf(sessionWindowMax, header.shares) : sessionWindowMax;
+    const share =
+      header && hasRule(header, 'sharedLimits') ? shareOf(sessionWindowMax, header.shares) : sessionWindowMax;
+    windowMax = Math.min(share, sessionWindowMax * sessionSharesMax);
     model.beginEntry(batch, entry);
     if (!batch.commands.every(apply)) break;
   }

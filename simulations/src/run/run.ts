@@ -235,7 +235,7 @@ export class Run {
     const nodes = options.nodes ?? shape.nodes;
     const ownLimits = scenario.limits?.(new RandomStream(options.seed, 'limits'));
     // A scenario's small limits must apply as they are written, also with few partitions.
-    const limits = ownLimits && { ...ownLimits, sharesPerGroupMax: 1 };
+    const limits = ownLimits && { ...ownLimits, sharesPerGroupMax: 1, sessionSharesMax: 1 };
     // Scenarios change nodes' addresses in quick succession, hence the short `claimRefusedMsMax`.
     const settings = settingsWith({
       limits: { flushBytes: FLUSH_BYTES, ...limits },

@@ -37,7 +37,13 @@ export const limits: Scenario = {
 };
 
 /** These limits depend on each other, so they are always set together. */
-const related = new Set(['keyBytesMax', 'valueBytesMax', 'retainedBytesMax', 'retainedForSnapshotBytesMax']);
+const related = new Set([
+  'sessionSharesMax',
+  'keyBytesMax',
+  'valueBytesMax',
+  'retainedBytesMax',
+  'retainedForSnapshotBytesMax',
+]);
 
 type SocketLimit =
   | 'clientConnectionsMax'
@@ -87,6 +93,7 @@ function smallestLimits(random: RandomStream): Limits {
     pendingBytesPerConnectionMax: 400,
     pendingBytesPerNodeMax: 800,
     snapshotBytesPerSecond: random.int(10_000, 1_000_000),
+    sessionSharesMax: 1,
     sessionsPerGroupMax: random.int(3, 8),
     replyBytesPerSessionMax: random.int(1, 300),
     sessionReplyBytesMax: random.int(100, 3000),

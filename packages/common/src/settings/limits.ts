@@ -67,13 +67,18 @@ export const KEY_TTL_MS_MAX = 10_000 * 365 * 24 * 60 * 60 * 1000;
 export const LEASE_TTL_MS_MIN = 1000;
 /** Longest TTL of a lease or lock: one day. @internal */
 export const LEASE_TTL_MS_MAX = 24 * 60 * 60 * 1000;
-/** Leases and lock claims in one partition. A lease counts in each partition where it has keys. @internal */
+/**
+ * Leases and lock claims in one partition, per share. A lease counts in each partition where it has keys, and no longer
+ * after a split.
+ *
+ * @internal
+ */
 export const LEASES_PER_GROUP_MAX = 20_000;
-/** Keys of one lease in one partition. @internal */
+/** Keys of one lease in one partition, per share. @internal */
 export const LEASE_KEYS_MAX = 1000;
 /** Partitions, besides its home, in which one lease has keys. No cluster has more. @internal */
 export const LEASE_PARTS_MAX = 1024;
-/** Keys with a lease in one partition, each counted as its name plus 128 bytes. @internal */
+/** Keys with a lease in one partition, per share, each counted as its name plus 128 bytes. @internal */
 export const LEASED_BYTES_PER_GROUP_MAX = 64 * 1024 * 1024;
 /** Leases in one renewal command, or in one page of a list. @internal */
 export const LEASES_PER_COMMAND_MAX = 1000;
@@ -291,18 +296,20 @@ export const defaultLimits = {
   watchBytesPerTurnMax: 1024 * 1024,
   /** Log kept for a member that is receiving a replica snapshot, so that it can catch up afterwards. */
   retainedForSnapshotBytesMax: 256 * 1024 * 1024,
-  /** Client sessions of one group. The least recently used one is evicted. */
+  /** The most shares that one group gets of the limits on sessions. Replicas must agree on it. */
+  sessionSharesMax: 12,
+  /** Client sessions of one group, per share. The least recently used one is evicted. */
   sessionsPerGroupMax: 10_000,
-  /** Replies kept for the retries of one session. Beyond this, its commands are refused as `busy`. */
+  /** Replies kept for the retries of one session, per share. Beyond this, its commands are refused as `busy`. */
   replyBytesPerSessionMax: 1024 * 1024,
-  /** Replies kept for the retries of all sessions of a group. */
+  /** Replies kept for the retries of all sessions of a group, per share. */
   sessionReplyBytesMax: 32 * 1024 * 1024,
   /**
    * Replies kept for retries in all partitions of a node, and likewise the sessions themselves. A leader writes its
    * group's share into entries, and sessions are evicted beyond it.
    */
   keptReplyBytesPerNodeMax: 1024 * 1024 * 1024,
-  /** How far a session's sequence numbers may run ahead of its lowest pending one. */
+  /** How far a session's sequence numbers may run ahead of its lowest pending one, per share. */
   sessionWindowMax: 16_384,
   /** Groups with metric series of their own. Beyond this, only the busiest quarter of this number have them. */
   measuredGroupsMax: 256,

@@ -304,7 +304,7 @@ export class Sessions implements Table {
   }
 
   #shareOf(limit: number): number {
-    return shareIn(this.#header, limit);
+    return Math.min(shareIn(this.#header, limit), limit * this.#limits.sessionSharesMax);
   }
 
   /** Adds a session as the most recently used one. */
