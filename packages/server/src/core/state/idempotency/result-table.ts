@@ -105,7 +105,7 @@ export class ResultTable implements Table {
   }
 
   /**
-   * Erases the results of these steps that hold purged values. Returns the `end` of the next step, or 0 if none is left.
+   * Erases the visited results that hold purged values. Returns the `end` of the next step, or 0 if none is left.
    */
   sweep(end: number, steps: number, purges: readonly ResultPurge[], context: ApplyContext): number {
     const found = this.resultsToSweep(end, steps);
