@@ -104,6 +104,8 @@ export type { ListedHolder, ListedLock, LockListAnswer, LockListQuery } from './
 export { listedLockBytes } from './key-value/lock-list.ts';
 export { lockLabelProblem } from './key-value/locks.ts';
 export { definitionOf, queryTypes, scopeOf } from './key-value/operations.ts';
+export type { Followed, PageRun } from './key-value/page-run.ts';
+export { pagesIn, runFor, runPagesOf, withinShare } from './key-value/page-run.ts';
 export type { DecidePartsCommand, EndPartsCommand, PartCommand } from './key-value/parts.ts';
 export { PARTS_HOME } from './key-value/parts.ts';
 export type { PurgeCommand } from './key-value/purge.ts';

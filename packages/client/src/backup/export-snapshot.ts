@@ -1,12 +1,12 @@
 /**
  * Streams all keys of a new cluster snapshot and then its marks, at the pace of the consumer. Large groups are read
- * side by side, one page of each at a time, so that their disks and round trips overlap.
+ * side by side, one run of pages of each at a time, so that their disks and round trips overlap.
  *
  * Invariants: a group's pages come in key order, its hidden keys last; no read outlives the export.
  */
 import type { GroupId, KeyRange, Layout, ScanQuery } from '@kvorum/common';
 import { ANY_PAGE, NO_KEY, PAGE_KEYS_MAX } from '@kvorum/common';
-import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
+import { pagesIn, runFor, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import type { MarksBlock } from '../core/backup-blocks.ts';
 import type { ClientCore } from '../core/index.ts';
 import { submitting } from '../core/procedures/requests.ts';
@@ -65,7 +65,7 @@ async function* readGroups(
   signal: AbortSignal,
 ): AsyncGenerator<Part, void, undefined> {
   const read = (group: GroupId, { start: key, end }: KeyRange) => {
-    const query: ScanQuery = { type: 'scan', key, end, reverse: false, detail: 'values', keysMax: PAGE_KEYS_MAX };
+    const query: ScanQuery = { ...ANY_PAGE, key, end, detail: 'values', keysMax: PAGE_KEYS_MAX, run: runFor() };
     const page = toPromise(snapshot.page(group, query), signal, undefined, timeoutMs);
     // The consumer may never await this page, so its rejection must not be unhandled.
     page.catch(() => undefined);
@@ -80,13 +80,18 @@ async function* readGroups(
   beginGroup();
   for (let oldest = reading.shift(); oldest !== undefined; oldest = reading.shift()) {
     const { group, end } = oldest;
-    const { entries, next, served } = await oldest.page;
+    const pages = pagesIn(await oldest.page);
+    const next = pages.at(-1)?.next;
     if (next !== undefined) {
       reading.push(read(group, { start: next, end }));
       if (reading.length < CONCURRENT_GROUPS_MAX) beginGroup();
     } else if (end === VISIBLE_KEYS.end) reading.push(read(group, SAVED_HIDDEN_KEYS));
     else beginGroup();
-    await timeSlice();
-    yield { type: 'entries', entries: entries as readonly BackupEntry[], revision: served.revision };
+    for (const { entries, served } of pages) {
+      await timeSlice();
+      // A slow consumer may take longer over a run than a cluster snapshot may stay idle.
+      snapshot.keepAlive();
+      yield { type: 'entries', entries: entries as readonly BackupEntry[], revision: served.revision };
+    }
   }
 }

@@ -1,11 +1,11 @@
 /**
- * Implements `client.history`: merges the pages of the groups by time, and holds one page of each. After a split, the
- * heirs continue from the places of their parents.
+ * Implements `client.history`: merges the pages of the groups by time, and holds one run of pages of each. After a
+ * split, the heirs continue from the places of their parents.
  */
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { groupOfKey, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { GroupAddress, HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
-import { ancestorOf, countsOf, dataGroups, keyAfter, layoutAfter, splitsOf } from '@kvorum/common/internal';
+import { ancestorOf, countsOf, dataGroups, keyAfter, layoutAfter, runFor, splitsOf } from '@kvorum/common/internal';
 import { badArgument, badRequest, checkLimit, keyRange } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
@@ -48,7 +48,9 @@ export class GroupHistory {
     this.#options = options;
     this.address = address;
     this.place = { group: address.group, before };
-    this.#query = { ...filter, before };
+    // A filter with a full page sets no limit.
+    const run = runFor(filter.changesMax < PAGE_KEYS_MAX ? filter.changesMax : Infinity);
+    this.#query = { ...filter, before, run };
   }
 
   get newest(): PastChange | undefined {

@@ -11,7 +11,7 @@ import type {
   InheritedHistory,
   PastChange,
 } from '@kvorum/common/internal';
-import { NEVER } from '@kvorum/common/internal';
+import { NEVER, pagesIn } from '@kvorum/common/internal';
 import { unexpected } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
@@ -23,7 +23,10 @@ export interface HistoryPage extends Omit<HistoryAnswer, 'type' | 'inherited'> {
 
 export type DetailedPage = HistoryPage & { readonly reach: HistoryReach };
 
-/** Throws `GroupSplitError` if the address is outdated. The query's position is then valid in every heir. */
+/**
+ * Returns the pages of a run as one page, with the reach of the last. Throws `GroupSplitError` if the address is
+ * outdated. The query's position is then valid in every heir.
+ */
 export async function readHistoryPage(
   context: ClientContext,
   options: CallOptions,
@@ -32,7 +35,9 @@ export async function readHistoryPage(
 ): Promise<HistoryPage> {
   const { reply } = await context.submit(query, options, undefined, address);
   if (reply.type !== 'history') throw unexpected(reply);
-  const { changes, next, reach, logMs, inherited } = reply;
+  const pages = pagesIn(reply);
+  const changes = pages.flatMap((page) => page.changes);
+  const { next, reach, logMs, inherited } = pages.at(-1) ?? reply;
   const own = { changes, next, reach, logMs, revision: reply.served.revision };
   if (inherited === undefined) return own;
 

@@ -13,6 +13,7 @@
  * - A `read` of a batch of gets is answered by `values`, in order and at one revision. The reply ends with the value
  *   that reaches `readBytesPerReplyMax`. The client requests the rest in batches of that many keys, and each key alone
  *   when one key may have caused a refusal.
+ * - A query that asks for a run may be answered by `run`: a count, and that many replies with consecutive pages.
  * - `export` streams `page` replies and then `revision`. A page may be empty where many keys were deleted.
  * - `check-in` is answered by `checked-in`, with the state `forming`, `member`, `spare`, `elsewhere`, `not-yet` or
  *   `rejected`. `extended-check-in` appends the node's zone and whether it volunteers for self-healing, and is sent
@@ -44,6 +45,7 @@ import type { Address, GroupId, NodeId } from '../ids.ts';
 import type { CommandBlock } from '../key-value/command-block.ts';
 import type { CommandResult } from '../key-value/commands.ts';
 import type { Problem } from '../key-value/definitions.ts';
+import type { Followed } from '../key-value/page-run.ts';
 import type { Answer, Query } from '../key-value/queries.ts';
 import { isAnswer } from '../key-value/queries.ts';
 import type { Version, Versioned } from '../keys/records.ts';
@@ -246,7 +248,9 @@ export interface Values {
   readonly found: readonly (Versioned | undefined)[];
 }
 
-export type ReadReply = (Answer | Values) & { readonly served: Served };
+export type ReadReply = (Answer | Values) & { readonly served: Served } & Followed<
+    Answer & { readonly served: Served }
+  >;
 
 export function isReadReply(body: ReplyBody): body is ReadReply {
   return body.type === 'values' || isAnswer(body);

@@ -20,12 +20,13 @@ import { readCommandResult, writeCommandResult } from '../key-value/commands.ts'
 import { hasExpiringKeys, readExpiringPage, writeExpiringPage } from '../key-value/export-page.ts';
 import { readKind } from '../encoding/fields.ts';
 import { readFound, writeFound } from '../keys/records.ts';
-import { definitionOfAnswer } from '../key-value/queries.ts';
+import { RUN_PAGES_MAX } from '../key-value/page-run.ts';
+import { definitionOfAnswer, isAnswer } from '../key-value/queries.ts';
 import { readPage, writePage } from '../key-value/scan.ts';
 import { readLayout, writeLayout } from '../layout/layout-codec.ts';
 import { COMMANDS_PER_REQUEST_MAX, FRAME_BYTES_MAX } from '../settings/limits.ts';
 import { readWatchReply, writeWatchReply } from '../watch/watch-codec.ts';
-import type { CommandOutcome, GroupReply, Reply, ReplyBody, Served } from './client-protocol.ts';
+import type { CommandOutcome, GroupReply, ReadReply, Reply, ReplyBody, Served } from './client-protocol.ts';
 import { RETRY_AFTER_MS_MAX } from './client-protocol.ts';
 import { readJoinReply, writeJoinReply } from './join-protocol.ts';
 
@@ -60,6 +61,7 @@ const replyKinds = [
   'index-marks',
   'index-entries',
   'index-list',
+  'run',
 ] as const;
 
 export function encodeReplies(replies: readonly Reply[]): Uint8Array {
@@ -121,6 +123,12 @@ export function decodeReplies(frame: Uint8Array): Reply[] {
 }
 
 export function writeGroupReply(writer: Writer, reply: GroupReply): void {
+  if ('following' in reply && reply.following !== undefined) {
+    writer
+      .u8(replyKinds.indexOf('run'))
+      .list([{ ...reply, following: undefined }, ...reply.following], writeGroupReply);
+    return;
+  }
   if (reply.type === 'page' && reply.ttls !== undefined) {
     writePage(writer.u8(replyKinds.indexOf('ttl-count-page')), reply);
     writer.uint(reply.ttls.count).uint(reply.ttls.meanMs);
@@ -179,6 +187,22 @@ export function readGroupReply(reader: Reader): GroupReply {
 
 function readReplyBody(reader: Reader): ReplyBody {
   const type = readKind(reader, replyKinds);
+  return type === 'run' ? readPagesOfRun(reader) : readReplyOfKind(reader, type);
+}
+
+function readPagesOfRun(reader: Reader): ReadReply {
+  const [first, ...following] = reader.list(RUN_PAGES_MAX, () => {
+    const type = readKind(reader, replyKinds);
+    const page = type === 'run' ? undefined : readReplyOfKind(reader, type);
+    if (page === undefined || !isAnswer(page)) throw new DecodeError(`${type} is not a page of a run`);
+    return page;
+  });
+  if (first === undefined || following.some(({ type }) => type !== first.type))
+    throw new DecodeError('a run must have pages of one type');
+  return { ...first, following };
+}
+
+function readReplyOfKind(reader: Reader, type: Exclude<(typeof replyKinds)[number], 'run'>): ReplyBody {
   switch (type) {
     case 'session':
       return { type, session: reader.uint(), served: readServed(reader) };

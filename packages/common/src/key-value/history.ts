@@ -27,6 +27,7 @@ import type { ChangeDetails, HistoryReach } from './history-details.ts';
 import { readDeadlines, readDetails, readReach, writeDeadlines, writeDetails, writeReach } from './history-details.ts';
 import type { Version, Versioned } from '../keys/records.ts';
 import { readFound, writeFound } from '../keys/records.ts';
+import type { Paged } from './page-run.ts';
 import { PAGE_KEYS_MAX } from './scan.ts';
 
 /** The longest name of an access token. @internal */
@@ -42,7 +43,7 @@ export interface HistoryPosition {
 }
 
 /** Asks for the changes of the keys in [key, end), newest first. `key` may be empty. @internal */
-export interface HistoryQuery {
+export interface HistoryQuery extends Paged {
   readonly type: 'history';
   readonly key: Uint8Array;
   readonly end: Uint8Array | undefined;

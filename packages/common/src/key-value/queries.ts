@@ -3,11 +3,12 @@
  * protocol with a log.
  */
 import type { Reader, Writer } from '../encoding/codec.ts';
+import { DecodeError } from '../encoding/codec.ts';
 import { KvorumError } from '../errors/errors.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import type { TtlAnswer, TtlQuery } from './expiry.ts';
 import { ttlAnswer, ttlQuery } from './expiry.ts';
-import { anyBytes, byTag, readTag } from '../encoding/fields.ts';
+import { anyBytes, byTag, readTag, typeOfTag } from '../encoding/fields.ts';
 import type { GetQuery, ValueAnswer } from './get.ts';
 import { getQuery, valueAnswer } from './get.ts';
 import type { HistoryAnswer, HistoryQuery } from './history.ts';
@@ -18,6 +19,7 @@ import type { LockListAnswer, LockListQuery } from './lock-list.ts';
 import { lockListAnswer, lockListQuery } from './lock-list.ts';
 import type { LockStateAnswer, LockStateQuery } from './locks.ts';
 import { lockStateAnswer, lockStateQuery } from './locks.ts';
+import { readRun, writeRun } from './page-run.ts';
 import type { RecordAnswer, RecordQuery } from './record-query.ts';
 import { recordAnswer, recordQuery } from './record-query.ts';
 import type { OrderedRecords } from '../keys/records.ts';
@@ -87,6 +89,8 @@ const answers: { readonly [Each in Answer as Each['type']]: AnswerDefinition<Eac
 };
 
 const queriesByTag = byTag(queries);
+/** Precedes the bounds of a run, and then its query. No query has this tag. */
+const RUN_TAG = 255;
 
 export function isAnswer(reply: { readonly type: string }): reply is Answer {
   return reply.type in answers;
@@ -98,11 +102,17 @@ export function definitionOfAnswer(type: Answer['type']): AnswerDefinition<Answe
 
 export function writeQuery(writer: Writer, query: Query): void {
   const definition = queries[query.type] as Definition<Query>;
+  if ('run' in query && query.run !== undefined) writeRun(writer.u8(RUN_TAG), query.run);
   definition.write(writer.u8(definition.tag).bytes(query.key), query);
 }
 
 export function readQuery(reader: Reader): Query {
-  return queries[readTag(reader, queriesByTag)].read(reader, reader.bytes(anyBytes));
+  const tag = reader.u8();
+  if (tag !== RUN_TAG) return queries[typeOfTag(tag, queriesByTag)].read(reader, reader.bytes(anyBytes));
+  const run = readRun(reader);
+  const type = readTag(reader, queriesByTag);
+  if (type !== 'scan' && type !== 'usage' && type !== 'history') throw new DecodeError(`a ${type} query has no runs`);
+  return { ...queries[type].read(reader, reader.bytes(anyBytes)), run };
 }
 
 /** Answers a query whose type is in `operationTypes`. Throws `unsupported` for any other. */

@@ -4,9 +4,10 @@ import type { AnswerDefinition, Definition } from './definitions.ts';
 import { rangeProblem, rangeScope } from './definitions.ts';
 import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from '../encoding/fields.ts';
 import type { OrderedRecords, PageEntry } from '../keys/records.ts';
+import type { Paged } from './page-run.ts';
 
 /** Asks for a page of the group's keys in [key, end), in descending order if `reverse`. `key` may be empty. */
-export interface ScanQuery {
+export interface ScanQuery extends Paged {
   readonly type: 'scan';
   readonly key: Uint8Array;
   readonly end: Uint8Array | undefined;

@@ -1,5 +1,6 @@
 /** The query that sums the keys of a range by the next segment of their names, one page at a time. */
 import type { Reader, Writer } from '../encoding/codec.ts';
+import type { Paged } from './page-run.ts';
 import type { AnswerDefinition, Definition } from './definitions.ts';
 import { rangeProblem, rangeScope } from './definitions.ts';
 import { anyBytes, readOptionalBytes, writeOptionalBytes } from '../encoding/fields.ts';
@@ -16,7 +17,7 @@ export const SEPARATORS_MAX = 16;
 export const SEPARATOR_BYTES_MAX = 16;
 
 /** @internal */
-export interface UsageQuery {
+export interface UsageQuery extends Paged {
   readonly type: 'usage';
   readonly key: Uint8Array;
   readonly end: Uint8Array | undefined;

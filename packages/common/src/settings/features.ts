@@ -20,6 +20,8 @@ export const SINCE = {
   indexes: 8,
   /** Partitions can split. */
   splits: 8,
+  /** A query may ask for a run of pages. */
+  pageRuns: 8,
 } as const;
 
 /** The cluster version that introduced each rule. */

@@ -2,12 +2,20 @@
  * Implements `du`. Each group sums its keys by segment, in the order of the names, and this merges the pages as they
  * arrive.
  *
- * Invariant: memory holds two pages per group and the largest entries, however many segments there are.
+ * Invariant: memory holds two runs of pages per group and the largest entries, however many segments there are.
  */
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, defaultLimits, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
 import type { GroupAddress, UsageAnswer, UsageQuery, UsageRow, Use } from '@kvorum/common/internal';
-import { addUse, hiddenKinds, noUse, SEPARATOR_BYTES_MAX, SEPARATORS_MAX } from '@kvorum/common/internal';
+import {
+  addUse,
+  hiddenKinds,
+  noUse,
+  pagesIn,
+  runFor,
+  SEPARATOR_BYTES_MAX,
+  SEPARATORS_MAX,
+} from '@kvorum/common/internal';
 import { checkInteger, rangeBytes } from '../../calls/options/arguments.ts';
 import { unlessForeign } from '../../keys/reads/unless-foreign.ts';
 import type { ClientContext } from '../../calls/context.ts';
@@ -21,13 +29,13 @@ import type { ClientScope } from '../../calls/client-scope.ts';
 import { addressesOf, addressOf, addressOfKey, heirsAfter } from '../../core/routing/addresses.ts';
 import { repeatAfterSplit } from '../../calls/across-splits.ts';
 
-type Segments = Pick<UsageQuery, 'offset' | 'separators'>;
+type Segments = Pick<UsageQuery, 'offset' | 'separators' | 'run'>;
 
 /** A cursor over one range of one group. Names are map keys. */
 interface Source {
   readonly address: GroupAddress;
   rest: KeyRange | undefined;
-  /** The last names of its last two pages. */
+  /** The last names of its last two replies. */
   last: string;
   lastBefore: string;
 }
@@ -63,7 +71,7 @@ export async function du({ context, keyScope }: ClientScope, options: UsageOptio
     const namespaceBytes = keyScope.addedBytes === 0 ? 0 : space.length + keyScope.addedBytes;
     await reader.eachSegment(
       starts.map((bytes) => rangeOf({ type: 'prefix', bytes, namespaceBytes })),
-      { offset: space.length + prefix.length, separators },
+      { offset: space.length + prefix.length, separators, run: runFor() },
       (name, use) => {
         addUse(total, use);
         count += 1;
@@ -174,9 +182,12 @@ class UsageReader {
       address,
     );
     if (reply.type !== 'usage') throw unexpected(reply);
-    const { revision } = reply.served;
-    this.hasSeenWrites ||= revision !== (this.#revisions.get(group) ?? revision);
-    this.#revisions.set(group, revision);
-    return { ...reply, rest: reply.next && { start: reply.next, end } };
+    const pages = pagesIn(reply);
+    for (const { served } of pages) {
+      this.hasSeenWrites ||= served.revision !== (this.#revisions.get(group) ?? served.revision);
+      this.#revisions.set(group, served.revision);
+    }
+    const next = pages.at(-1)?.next;
+    return { ...reply, rows: pages.flatMap(({ rows }) => rows), rest: next && { start: next, end } };
   }
 }

@@ -67,9 +67,13 @@ export function travelsAlone({ operation }: Call): boolean {
   return unwrapped(operation).type === 'distributed';
 }
 
-/** A leader that pauses for a snapshot still answers a renewal, unless other commands share its request. */
+/**
+ * A leader that pauses for a snapshot still answers a renewal, unless other commands share its request. The batches of
+ * a prefix delete must reach separate log entries, because a replica applies an entry within one turn.
+ */
 function needsOwnBlock(call: Call): boolean {
-  return call.operation.type === 'lease-renew' || travelsAlone(call);
+  const { type } = call.operation;
+  return type === 'lease-renew' || type === 'delete-range' || travelsAlone(call);
 }
 
 function hasRoom(block: Block, call: Call, bytesMax: number): boolean {

@@ -5,8 +5,9 @@
  * Stateless: a read's progress is in its task. Invariants: a reply older than the task's `minRevision` is never
  * returned; a result's revision is recorded before its caller runs.
  */
-import type { GroupRequest, NodeId, RequestBody } from '@kvorum/common';
+import type { GroupRequest, Layout, NodeId, RequestBody } from '@kvorum/common';
 import { isReadReply } from '@kvorum/common';
+import { withinShare } from '@kvorum/common/internal';
 import { queryOf } from './block-request.ts';
 import type { Channels } from '../routing/channels.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
@@ -47,7 +48,8 @@ export class ReadPath {
 
   attempt(task: Task, channel: GroupChannel): void {
     task.calls = openOf(task.calls);
-    const query = queryOf(task.calls);
+    const asked = queryOf(task.calls);
+    const query = 'run' in asked ? withinShare(asked, this.#routes.layout as Layout) : asked;
     const { freshness } = task;
     const { group } = channel;
     const splits = splitsOfTask(task);
@@ -135,7 +137,7 @@ export class ReadPath {
     if (isPage(body.type)) this.#pages.onPage(node);
     const { fellBack } = task;
     if (body.type !== 'values') {
-      this.#channels.observe(channel, body);
+      this.#channels.observe(channel, body.following?.at(-1) ?? body);
       this.#tasks.finish(task, fellBack === undefined ? body : { ...body, fellBack });
       return;
     }

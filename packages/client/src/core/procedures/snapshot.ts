@@ -5,9 +5,9 @@
  * Invariants: the snapshot's instant lies between the call of `openSnapshot` and its return; once it has ended, every
  * read fails.
  */
-import type { Answer as QueryAnswer, GroupId, Layout, Page, Query, ScanQuery, Served, Versioned } from '@kvorum/common';
+import type { Answer as QueryAnswer, GroupId, Layout, Query, ScanQuery, Served, Versioned } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
-import { dataGroups, hasPhrase, splitsOf } from '@kvorum/common/internal';
+import { dataGroups, hasPhrase, splitsOf, withinShare } from '@kvorum/common/internal';
 import type { ClientCore } from '../client-core.ts';
 import type { Answer } from '../links/node-link.ts';
 import type { SnapshotRequest, SnapshotStream, Streams } from '../routing/streams.ts';
@@ -28,7 +28,7 @@ export interface ClusterSnapshot {
    * Reads a page, whose entries include their remaining TTLs and leases. `served.revision` is the group's revision in
    * the snapshot.
    */
-  page(group: GroupId, query: ScanQuery): Action<Page & { readonly served: Served }>;
+  page(group: GroupId, query: ScanQuery): Action<Reply<'page'>>;
   get(key: Uint8Array): Action<{ readonly found: Versioned | undefined; readonly served: Served }>;
   /** Asks any other query that works on a snapshot. `type` is that of its answer. */
   ask<Type extends QueryAnswer['type']>(group: GroupId, query: Query, type: Type): Action<Reply<Type>>;
@@ -173,7 +173,8 @@ class OpenSnapshot implements ClusterSnapshot {
 
   /** The run has no deadline, because the read moves its own. */
   ask<Type extends QueryAnswer['type']>(group: GroupId, query: Query, type: Type): Action<Reply<Type>> {
-    const ask = (stream: SnapshotStream) => this.#asking(stream, group, query, type);
+    const allowed = 'run' in query ? withinShare(query, this.layout) : query;
+    const ask = (stream: SnapshotStream) => this.#asking(stream, group, allowed, type);
     return (timeoutMs, done) => run(this.#readWithRetries(ask, timeoutMs), () => this.#nowMs, Infinity, done);
   }
 

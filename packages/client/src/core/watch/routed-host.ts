@@ -1,15 +1,15 @@
 /**
  * The `WatchHost` of a real client: its routes, its channels and its read path.
  */
-import type { ScanQuery } from '@kvorum/common';
+import type { Page, ScanQuery, Served } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
-import { splitsOf } from '@kvorum/common/internal';
+import { pagesIn, splitsOf } from '@kvorum/common/internal';
 import type { Channels } from '../routing/channels.ts';
 import type { ClientPorts } from '../routing/client-ports.ts';
 import type { Routes } from '../routing/routes.ts';
 import type { Call, Done } from '../state/task.ts';
-import type { WatchHost } from './watch-host.ts';
+import type { PageAt, WatchHost } from './watch-host.ts';
 
 export interface PageReader {
   submit(query: ScanQuery, timeoutMs: number, done: Done, wanted: undefined, address: GroupAddress): Call;
@@ -38,7 +38,7 @@ export function routedHost(ports: ClientPorts, routes: Routes, channels: Channel
         clock.defer(() => {
           if (isCancelled) return;
           if (outcome instanceof KvorumError) done(outcome);
-          else if (outcome.type === 'page') done({ ...outcome, revision: outcome.served.revision });
+          else if (outcome.type === 'page') done(joined(pagesIn(outcome)));
           else done(new KvorumError('bad-request', `unexpected reply type from the server: ${outcome.type}`));
         });
       const address = { group, splits: splitsOf(routes.layout ?? {}) };
@@ -53,4 +53,11 @@ export function routedHost(ports: ClientPorts, routes: Routes, channels: Channel
       channels.advanceTo(revision);
     },
   };
+}
+
+/** The pages of a run as one page. The loader needs only a revision that none of its entries is ahead of. */
+function joined(pages: readonly (Page & { readonly served: Served })[]): PageAt {
+  const { next, served } = pages.at(-1) as (typeof pages)[number];
+  const entries = pages.flatMap((page) => page.entries);
+  return { entries, count: entries.length, next, revision: served.revision };
 }

@@ -7,11 +7,12 @@
  * page, and its deletion is delivered. Once the changes have caught up with the newest page, the consumer has exactly
  * the group's keys at one revision.
  *
- * State: the groups that wait for a page, and the reads in flight. Invariant: at most `watchReadsMax` reads are in
- * flight, one per group.
+ * State: the groups that wait for a page, and the reads in flight. Invariant: at most `watchReadsMax` pages are in
+ * flight, in one read per group.
  */
 import type { Change, GroupId, KeyRange, PageEntry } from '@kvorum/common';
 import { bytesToMapKey, KvorumError, PAGE_KEYS_MAX } from '@kvorum/common';
+import { runFor } from '@kvorum/common/internal';
 import type { Load } from './cursor.ts';
 import type { PageAt, WatchHost } from './watch-host.ts';
 import { retryDelayMs } from './watch-host.ts';
@@ -87,7 +88,8 @@ export class StateLoader {
     const { group, load } = scan;
     const { start, end } = this.#range;
     const key = load.next !== undefined && load.next.length > 0 ? load.next : start;
-    const query = { type: 'scan', key, end, reverse: false, detail: 'values', keysMax: PAGE_KEYS_MAX } as const;
+    const run = { ...runFor(), pagesMax: this.#pagesPerRead() };
+    const query = { type: 'scan', key, end, reverse: false, detail: 'values', keysMax: PAGE_KEYS_MAX, run } as const;
     const changedKeys = new Set<string>();
     const cancel = this.#listener.read(group, query, (page) => {
       this.#reads.delete(group);
@@ -97,6 +99,12 @@ export class StateLoader {
       this.proceed();
     });
     this.#reads.set(group, { changedKeys, cancel });
+  }
+
+  /** The groups share the pages in flight. */
+  #pagesPerRead(): number {
+    const partitions = (this.#host.layout()?.groups.length ?? Infinity) - 1;
+    return Math.max(1, Math.floor(this.#host.timings.watchReadsMax / partitions));
   }
 
   #onPage({ group, load: { base, until } }: Scan, page: PageAt, changedKeys: ReadonlySet<string>): void {

@@ -1,11 +1,12 @@
 /**
  * Scans a range across all groups. Keys are placed by their hash, so every group holds part of every range. The groups'
- * pages are merged in key order as they arrive, and memory holds one page per group, however long the range is. After
- * a split, a group's heirs continue with the rest of its range.
+ * pages are merged in key order as they arrive, and memory holds one run of pages per group, however long the range
+ * is. After a split, a group's heirs continue with the rest of its range.
  */
 import type { KeyRange, Page, PageEntry, ScanDetail, ScanQuery } from '@kvorum/common';
 import { bytesToMapKey, PAGE_KEYS_MAX } from '@kvorum/common';
-import type { GroupAddress } from '@kvorum/common/internal';
+import type { Followed, GroupAddress } from '@kvorum/common/internal';
+import { pagesIn, runFor } from '@kvorum/common/internal';
 import type { ServedBy } from '../../calls/key-value.ts';
 import { timeSlice } from '../../calls/boundary/time-slices.ts';
 import { heirsAfter } from '../../core/routing/addresses.ts';
@@ -23,7 +24,7 @@ export interface PartOfRange {
 type Keyed = Pick<PageEntry, 'key'>;
 
 /** A page of one group, with the node that served it. */
-export interface GroupPage<Entry extends Keyed = PageEntry> extends Omit<Page, 'entries'> {
+export interface GroupPage<Entry extends Keyed = PageEntry> extends Omit<Page, 'entries'>, Followed<unknown> {
   readonly entries: readonly Entry[];
   readonly served: ServedBy;
 }
@@ -46,6 +47,10 @@ class Part<Entry extends Keyed> {
   readonly #detail: ScanDetail;
   #left: KeyRange | undefined;
   #keysMax: number;
+  /** The keys of the pages so far. */
+  #keys = 0;
+  /** The pages of the last run that follow `#page`. */
+  #ahead: GroupPage<Entry>[] = [];
   #page: GroupPage<Entry> | undefined;
   #place = 0;
   /** The page's keys as strings, which compare in byte order. */
@@ -71,26 +76,26 @@ class Part<Entry extends Keyed> {
     return this.#names[this.#place];
   }
 
-  /** Fetches the next page. Returns undefined after the last one. */
+  /** Moves to the next page. Returns undefined after the last one. */
   async nextPage(): Promise<GroupPage<Entry> | undefined> {
     if (this.#left === undefined) return undefined;
     const { start, end } = this.#left;
     const { reverse } = this.#wanted;
-    const detail = this.#detail;
-    const page = await this.#ask(this.#address, {
-      type: 'scan',
-      key: start,
-      end,
-      reverse,
-      detail,
-      keysMax: this.#keysMax,
-    });
+    if (this.#ahead.length === 0) this.#ahead = pagesIn(await this.#ask(this.#address, this.#queryFor(this.#left)));
+    const page = this.#ahead.shift() as GroupPage<Entry>;
+    this.#keys += page.count;
     this.#left = page.next && (reverse ? { start, end: page.next } : { start: page.next, end });
     this.#keysMax = PAGE_KEYS_MAX;
     this.#page = page;
     this.#names = page.entries.map(({ key }) => bytesToMapKey(key));
     this.#place = 0;
     return page;
+  }
+
+  #queryFor({ start: key, end }: KeyRange): ScanQuery {
+    const { reverse, limit, likelyKeys = limit } = this.#wanted;
+    const run = runFor(this.#page === undefined ? likelyKeys : Math.max(0, limit - this.#keys));
+    return { type: 'scan', key, end, reverse, detail: this.#detail, keysMax: this.#keysMax, run };
   }
 
   /** Returns the parts that continue this one after `nextPage` has failed at a split. Throws any other error. */

@@ -14,7 +14,7 @@ import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { keysWith } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
-import { attachmentIdOf, hiddenKinds, RETENTION_RECORDS, retentionKeyOf } from '@kvorum/common/internal';
+import { attachmentIdOf, hiddenKinds, RETENTION_RECORDS, retentionKeyOf, shareOf } from '@kvorum/common/internal';
 import { parseItems } from '../../data/items.ts';
 import { headKeyOf, ownerKeyOf } from '../../data/pages.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
@@ -25,7 +25,10 @@ import type { Candidate, CandidateSource, Outcome, RestoreCheck } from './page-c
 const PAUSE_MS_MIN = 30_000;
 /** The pause between searches for each collection that has an owner, because a search reads the first pages of all. */
 const PAUSE_MS_PER_COLLECTION = 100;
-/** The pages of one collection after which a search skips the rest. A new scan is then cheaper than reading on. */
+/**
+ * The pages of one collection after which a search skips the rest. A new scan is then cheaper than reading on. Its
+ * first reply has a partition's share of this many keys.
+ */
 const PAGES_BEFORE_SKIP = 100;
 /** The most ids that a search remembers for one partition. */
 const FOUND_MAX = 10_000;
@@ -52,7 +55,7 @@ export class OwnerlessPages implements CandidateSource {
     const hasRecord = recordFinder(client, address, RECORDS);
     const isRetained = recordFinder(client, address, RETENTION_RECORDS);
     const found = new Set<string>();
-    for await (const id of storedIds(client, address)) {
+    for await (const id of storedIds(client, address, shareOf(PAGES_BEFORE_SKIP, this.#cluster.groups.length))) {
       if (VALID_ID.test(id) && ((await hasRecord(id)) || (await isRetained(id)))) {
         yield { id, settle: () => 'in-use' };
         continue;
@@ -81,7 +84,11 @@ function recordFinder(client: Client, address: GroupAddress, range: KeyRange): (
   };
 }
 
-async function* storedIds(client: Client, address: GroupAddress): AsyncGenerator<string, void, undefined> {
+async function* storedIds(
+  client: Client,
+  address: GroupAddress,
+  pagesMax: number,
+): AsyncGenerator<string, void, undefined> {
   const { start, end } = keysWith(toBytes(hiddenKinds.attachment));
   let [last, pages] = ['', 0];
   for (let from: Uint8Array | undefined = start; from !== undefined;) {
@@ -94,7 +101,7 @@ async function* storedIds(client: Client, address: GroupAddress): AsyncGenerator
       pages = id === last ? pages + 1 : 1;
       last = id;
       if (pages === 1) yield id;
-      if (pages < PAGES_BEFORE_SKIP) continue;
+      if (pages < pagesMax) continue;
       from = keysWith(toBytes(headKeyOf(id))).end;
       break;
     }

@@ -45,8 +45,9 @@ export const NO_TIME = {
 
 /** The size of the keys and values in a reply. */
 export function payloadBytes(reply: Answer | ReadReply): number {
-  if (reply.type !== 'values') return definitionOfAnswer(reply.type).payloadBytes(reply);
   let bytes = 0;
-  for (const found of reply.found) bytes += found?.value.length ?? 0;
+  if (reply.type === 'values') for (const found of reply.found) bytes += found?.value.length ?? 0;
+  else bytes += definitionOfAnswer(reply.type).payloadBytes(reply);
+  if ('following' in reply) for (const page of reply.following ?? []) bytes += payloadBytes(page);
   return bytes;
 }

@@ -6,7 +6,7 @@
  * each accepted ticket is returned exactly once, by `refused`, `decided`, `takeFirstTicket` or `giveUp`.
  */
 import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common';
-import { NumberMap } from '@kvorum/common';
+import { CommandCursor, NumberMap } from '@kvorum/common';
 import type { Elapsed, LoggedCommand, EntryHeader } from '../state/batch.ts';
 import { encodeBatch, loggedBytes, loggedCount } from '../state/batch.ts';
 import type { CutCommand } from '../state/cut-command.ts';
@@ -40,6 +40,13 @@ export const NO_TICKET = -1;
 
 const none: readonly never[] = [];
 export const noTime: Elapsed = { elapsedMs: 0, outageMs: 0 };
+
+/** A replica applies an entry within one turn, so each batch of a prefix delete begins an entry. */
+function isRangeDelete(request: LoggedCommand): boolean {
+  if (request.type !== 'execute' || request.commands.length !== 1) return false;
+  const cursor = new CommandCursor(request.commands);
+  return cursor.next() && cursor.type === 'delete-range';
+}
 
 export class Proposals {
   readonly #limits: Limits;
@@ -113,7 +120,7 @@ export class Proposals {
         const { command, ticket } = this.#queue[next] as QueuedCommand;
         bytes += loggedBytes(command);
         if (tickets.length > 0 && bytes > this.#limits.entryBytesMax) break;
-        if (tickets.length > 0 && isBareRenewal(command)) break;
+        if (tickets.length > 0 && (isBareRenewal(command) || isRangeDelete(command))) break;
         logged.push(command);
         tickets.push(ticket);
         commands += loggedCount(command);

@@ -195,7 +195,7 @@ export class RequestValidator {
 
 /** Keeps a new operation from the log and from peers, which may run the previous release until the finalize. */
 function refusalBeforeFinalize(layout: Layout, operation: Command | Query): GroupReply | undefined {
-  const feature = definitionOf(operation.type).requiredFeature?.(operation);
+  const feature = 'run' in operation ? 'pageRuns' : definitionOf(operation.type).requiredFeature?.(operation);
   if (feature === undefined || supports(layout, feature)) return undefined;
   // A client uses a feature only after it has seen its version. So this node lags, and the client should retry.
   const cause = `the request needs cluster version ${SINCE[feature]}, which this node has not seen yet`;

@@ -1,9 +1,10 @@
 /** The pending reads of pins. They are always parked, so that a backup holds up a write for one slice at most. */
-import type { GroupReply } from '@kvorum/common';
+import type { GroupReply, ReadReply } from '@kvorum/common';
 import { isReadReply } from '@kvorum/common';
 import { OVER_BUDGET, payloadBytes } from '../../messages/read-budget.ts';
 import { readerOfNode } from '../../messages/reader-id.ts';
 import type { Waiter } from '../../replication/group-replica.ts';
+import { continueRun } from '../../replication/reads/page-runs.ts';
 import type { ReadClaim, ReadSource } from '../../replication/reads/read-scheduler.ts';
 import { isRangeQuery } from '../../replication/reads/read-scheduler.ts';
 import { refusal } from '../../messages/replies.ts';
@@ -11,12 +12,15 @@ import type { Prefetcher } from '../../storage/prefetcher.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
 
 interface PinRead extends ReadClaim {
-  readonly read: () => GroupReply;
+  readonly query: SnapshotRead['query'];
+  readonly read: (query: SnapshotRead['query']) => GroupReply;
   readonly waiter: Waiter;
 }
 
+type Host = Pick<SnapshotHost, 'self' | 'clock' | 'settings' | 'readScheduler'>;
+
 export class PinReads {
-  readonly #host: Pick<SnapshotHost, 'self' | 'settings' | 'readScheduler'>;
+  readonly #host: Host;
   readonly #pending = new Set<PinRead>();
   readonly #source: ReadSource<PinRead> = {
     claimOf: (one) => one,
@@ -24,14 +28,14 @@ export class PinReads {
     refuse: (one, why) => this.#finish(one, why),
   };
 
-  constructor(host: Pick<SnapshotHost, 'self' | 'settings' | 'readScheduler'>) {
+  constructor(host: Host) {
     this.#host = host;
   }
 
-  add(query: SnapshotRead['query'], read: () => GroupReply, waiter: Waiter): void {
+  add(query: SnapshotRead['query'], read: PinRead['read'], waiter: Waiter): void {
     const { self, settings, readScheduler } = this.#host;
     const reader = waiter.budget?.reader ?? readerOfNode(self);
-    const one = { read, waiter, reader, isRange: isRangeQuery(query), operations: 1 };
+    const one = { query, read, waiter, reader, isRange: isRangeQuery(query), operations: 1 };
     if (this.#pending.size >= settings.limits.pendingReadsPerGroupMax * readScheduler.overdraft(one))
       return waiter.reply(refusal('busy', 'this node has too many pending reads of snapshots; retry later'));
     this.#pending.add(one);
@@ -44,12 +48,17 @@ export class PinReads {
   }
 
   #attempt(one: PinRead, prefetcher: Prefetcher): number {
-    const { budget } = one.waiter;
-    const reply = budget?.hasRoom() === false ? OVER_BUDGET : prefetcher.read(one.read);
+    const { query, read, waiter } = one;
+    const reply = waiter.budget?.hasRoom() === false ? OVER_BUDGET : prefetcher.read(() => read(query));
     if (reply === undefined) return 0;
-    const bytes = isReadReply(reply) ? payloadBytes(reply) : undefined;
-    this.#finish(one, bytes !== undefined && budget?.take(bytes) === false ? OVER_BUDGET : reply);
-    return bytes ?? 0;
+    if (!isReadReply(reply)) {
+      this.#finish(one, reply);
+      return 0;
+    }
+    const done = (whole: ReadReply): void =>
+      this.#finish(one, waiter.budget?.take(payloadBytes(whole)) === false ? OVER_BUDGET : whole);
+    if (!continueRun(this.#host, query, reply, { claim: one, read, done })) done(reply);
+    return payloadBytes(reply);
   }
 
   #finish(one: PinRead, reply: GroupReply): void {

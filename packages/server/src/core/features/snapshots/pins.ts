@@ -91,12 +91,12 @@ export class Pins {
 
   read(from: NodeId, { snapshot = 0, group, query }: SnapshotRead, waiter: Waiter): void {
     // The pin may be dropped while the read waits.
-    const read = (): GroupReply => {
+    const read = (asked: SnapshotRead['query']): GroupReply => {
       const pin = this.#pins.get(snapshot);
       const view = pin?.parts.get(group)?.view;
       if (pin?.coordinator !== from || pin.phase !== 'confirmed' || view === undefined) return this.#lost;
       pin.idleRounds = 0;
-      return view.read(query);
+      return view.read(asked);
     };
     this.#reads.add(query, read, waiter);
   }

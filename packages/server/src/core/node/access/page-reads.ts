@@ -40,8 +40,9 @@ export function checkingPageOwners(
       left -= 1;
       if (left === 0) waiter.reply(failure ?? answer);
     };
+    const { revision } = (answer.following?.at(-1) ?? answer).served;
     const get: Get = (key, done) =>
-      submit(readAfter(request, answer.served.revision, key), {
+      submit(readAfter(request, revision, key), {
         reply: (record) => (record.type === 'value' ? done(record.found) : settle(record)),
       });
     for (const id of ids) readOwner(id, get, (owner) => settle(coversOwner(prefixes, owner) ? undefined : FOREIGN));

@@ -35,6 +35,7 @@ import { hasNotSplitYet, hasSplitSince } from '../../state/other-splits.ts';
 import type { LogTime, QueryTime } from '../../state/state-machine.ts';
 import { COLD, isWarm } from '../../storage/cold-read.ts';
 import type { Prefetcher } from '../../storage/prefetcher.ts';
+import { continueRun } from './page-runs.ts';
 import type { ReadClaim, ReadSource } from './read-scheduler.ts';
 import { isRangeQuery, ReadScheduler } from './read-scheduler.ts';
 import type { LogSeat } from '../replication-protocol.ts';
@@ -46,6 +47,8 @@ interface Read {
   /** The log time that the read must see: it shows nothing that is due by then. */
   horizon?: LogTime;
 }
+
+type ReadRequest = Extract<GroupRequest, { query: unknown }>;
 
 interface ConfirmedBatch {
   readonly readIndex: number;
@@ -331,13 +334,39 @@ export class ReadQueue {
       }
       const bytes = payloadBytes(reply);
       const blocked = this.#blockedReply(request, reply);
-      const mustWait = blocked === undefined && now.needsTick === true;
-      if (!mustWait) this.#finish(read, blocked ?? (budget?.take(bytes) === false ? OVER_BUDGET : reply));
-      else if (isLocal(read)) this.#awaitCredit(read);
-      else this.#awaitTick(read);
+      const mustWait = now.needsTick === true;
+      if (blocked !== undefined) this.#finish(read, blocked);
+      else if (mustWait && isLocal(read)) this.#awaitCredit(read);
+      else if (mustWait) this.#awaitTick(read);
+      else if (!('run' in request.query && this.#continueRun(read, request, reply)))
+        this.#finish(read, budget?.take(bytes) === false ? OVER_BUDGET : reply);
       return REPLY_BYTES + bytes;
     }
     return 0;
+  }
+
+  /** Returns false if `first` is the whole reply. */
+  #continueRun(read: Read, request: ReadRequest, first: ReadReply): boolean {
+    const { clock, settings } = this.#seat;
+    return continueRun({ clock, settings, readScheduler: this.#scheduler }, request.query, first, {
+      claim: this.#claimOf(read),
+      read: (query) => this.#laterPage(read, { ...request, query }),
+      done: (reply) => {
+        const budget = this.#seat.budgetOf(read.ticket);
+        if (this.#seat.awaited(read.ticket) === undefined) this.#finish(read);
+        else this.#finish(read, budget?.take(payloadBytes(reply)) === false ? OVER_BUDGET : reply);
+        this.#seat.wake();
+      },
+    });
+  }
+
+  /** Returns undefined where a first page would wait or be refused. */
+  #laterPage(read: Read, request: ReadRequest): ReadReply | undefined {
+    if (this.#seat.awaited(read.ticket) === undefined || this.#state.isBeingReplaced) return undefined;
+    if ((request.splits ?? 0) !== this.#state.splits) return undefined;
+    const now = this.#timeFor(read);
+    const page = this.#replyTo(request.query, this.#sink.served(), now);
+    return now.needsTick === true || this.#blockedReply(request, page) !== undefined ? undefined : page;
   }
 
   /** Another member may have made the cut that a local read needs. */
@@ -349,7 +378,7 @@ export class ReadQueue {
   /**
    * An intent may have committed already, so only an `eventual` read, which has no floor, may return what it replaces.
    */
-  #blockedReply(request: Extract<GroupRequest, { query: unknown }>, reply: ReadReply): GroupReply | undefined {
+  #blockedReply(request: ReadRequest, reply: ReadReply): GroupReply | undefined {
     const { coordination } = this.#state;
     if (coordination === undefined || coordination.intents.size === 0) return undefined;
     if (request.type === 'local-read' && request.floor === undefined) return undefined;

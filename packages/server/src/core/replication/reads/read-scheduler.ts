@@ -69,6 +69,8 @@ const REFUSALS_AT_ONCE_MAX = 128;
  * of a Redis port.
  */
 const FEW_READS_PER_GROUP = 4;
+/** The budget for replies allows one open run for each this many bytes. A page's objects outweigh its payload. */
+const BUDGET_BYTES_PER_RUN = 16 * 1024 * 1024;
 const KEY_QUERIES: readonly (Query | GetBlock)['type'][] = [
   'index-entry',
   'get',
@@ -108,6 +110,8 @@ export class ReadScheduler {
   readonly #usedUs = new Holdings<string>();
   /** The prefetcher that all reads use. A cold read takes it over, and a new one replaces it. */
   #prefetcher: Prefetcher;
+  /** The runs that hold their earlier pages while the next one is parked. */
+  #openRuns = 0;
   #spentMs = 0;
   #spentBytes = 0;
   #isScheduled = false;
@@ -156,6 +160,17 @@ export class ReadScheduler {
   /** Runs the read in a later slice. */
   park<Read>(source: ReadSource<Read>, read: Read): void {
     this.#enqueue(parkedOf(source, read));
+  }
+
+  /** Counts a run of pages as open until `closeRun`. Returns false instead if the node has no memory for another. */
+  tryOpenRun(): boolean {
+    if (this.#openRuns * BUDGET_BYTES_PER_RUN >= this.#settings.limits.readBytesPerNodeMax) return false;
+    this.#openRuns += 1;
+    return true;
+  }
+
+  closeRun(): void {
+    this.#openRuns -= 1;
   }
 
   /** The factor by which a read may exceed a limit on pending reads. */
