@@ -10,7 +10,7 @@
 import type { GroupId, Layout, LeaseId, LeasePart, LeaseStatus, RenewedLease } from '@kvorum/common';
 import { formatLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
-import { ancestorOf, countsOf, firstSplitsOf, heirsOf, splitsOf } from '@kvorum/common/internal';
+import { ancestorOf, countsOf, firstSplitsOf, heirsOf, runPagesOf, splitsOf } from '@kvorum/common/internal';
 import type { Requests } from '../procedures/requests.ts';
 import { underOneLayout } from '../procedures/under-one-layout.ts';
 import { addressesOf, addressOf } from '../routing/addresses.ts';
@@ -46,21 +46,41 @@ export function describeLease(requests: Requests, lease: LeaseId): Steps<LeaseSt
 export function listLeases(requests: Requests, namespace: Uint8Array = NO_KEY): Steps<LeaseStatus[]> {
   return underOneLayout(requests, function* (layout) {
     const leases: LeaseStatus[] = [];
-    let pages = addressesOf(layout).map((address) => ({ address, after: 0 }));
-    while (pages.length > 0) {
+    let spans = addressesOf(layout).map((address) => ({ address, after: 0, last: Number.MAX_SAFE_INTEGER }));
+    // Most lists end with their first page, so only the rest is divided.
+    for (let parts = runPagesOf(layout); spans.length > 0; parts = 1) {
       const replies = yield* performAll(
-        pages.map(({ address, after }) =>
+        spans.map(({ address, after }) =>
           requests.send({ type: 'lease-list', key: namespace, after }, 'leases', address),
         ),
       );
-      for (const reply of replies) leases.push(...reply.leases);
-      pages = pages.flatMap(({ address }, index) => {
-        const after = replies[index]?.next;
-        return after === undefined ? [] : [{ address, after }];
-      });
+      const rest: IdSpan[] = [];
+      for (const [index, { leases: page, next }] of replies.entries()) {
+        const span = spans[index] as IdSpan;
+        leases.push(...page.filter(({ lease }) => lease <= span.last));
+        if (next !== undefined && next < span.last) rest.push(...divide({ ...span, after: next }, parts));
+      }
+      spans = rest;
     }
     return leases;
   });
+}
+
+/** The lease ids of one group in (after, last]. */
+interface IdSpan {
+  readonly address: GroupAddress;
+  readonly after: number;
+  readonly last: number;
+}
+
+/** Lease ids are random, so equal spans have about as many leases, and can be listed side by side. */
+function divide({ address, after, last }: IdSpan, parts: number): IdSpan[] {
+  const width = Math.floor((last - after) / parts);
+  return Array.from({ length: parts }, (_, part) => ({
+    address,
+    after: after + part * width,
+    last: part === parts - 1 ? last : after + (part + 1) * width,
+  }));
 }
 
 /**
