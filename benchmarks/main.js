@@ -32,6 +32,7 @@ const benchmarks = {
   open: 'start time and idle memory of open(), beside a bare server',
   move: 'write pauses, bytes and memory while a node is added under load',
   split: 'the write pause, the rate of puts and memory while the partitions split under load',
+  pages: 'backup, count, prefix delete and more over a long link, on one partition beside twelve',
   replace: 'time and latency while a node that lost its data is replaced under load',
   recovery: 'time and memory of backups, a partial restore, a salvage and a full restore',
   security: 'throughput with TLS and tokens against an open cluster',
