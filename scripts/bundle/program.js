@@ -6,7 +6,7 @@ import { cpSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { scriptOf, writeCode } from '../../packages/kvorum/dist/load-bundle.js';
 import { PAGES } from './page.js';
-import { REDIS_THREAD, TREE_THREAD } from './threads.js';
+import { METERED_LUA, REDIS_THREAD, TREE_THREAD } from './threads.js';
 import { fromRoot, relocate, writeBundle } from './write-bundle.js';
 
 const SERVER = '@kvorum/server/dist/main.js';
@@ -59,6 +59,7 @@ export async function bundleProgram(dir) {
         includePage(dashboard, dir),
         includeThread(TREE_THREAD, '../../..', dir),
         includeThread(REDIS_THREAD, '..', dir),
+        includeThread(METERED_LUA, '..', dir),
       ],
     },
     { ...outputOf('server'), codeSplitting: { groups: [{ name: 'node', test: REQUEST_PATH }, ...GATEWAY_CHUNKS] } },

@@ -8,15 +8,28 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { build } from 'rolldown';
 import { licensesOf } from './licenses.js';
+import { meterWasm } from './meter-wasm.js';
 import { fromRoot } from './write-bundle.js';
 
 export const TREE_THREAD = fromRoot('packages/server/dist/bundle/tree-thread.cjs');
 export const REDIS_THREAD = fromRoot('packages/redis/dist/bundle/redis-thread.cjs');
+/** The Lua engine of the gateway's event loop. */
+export const METERED_LUA = fromRoot('packages/redis/dist/bundle/metered-lua.cjs');
+
+const LUA_FOLDER = path.dirname(createRequire(fromRoot('packages/redis/')).resolve('lua-redis-wasm'));
+/** The memory of the metered engine, in pages of 64 KiB. */
+const METERED_PAGES = 64;
 
 /** Returns the chunks. */
 export async function bundleThreads() {
   const tree = await bundleThread('packages/server/src/adapters/storage/tree-thread/tree-thread.ts', TREE_THREAD);
-  const redis = await bundleThread('packages/redis/src/execution/threads/thread-main.ts', REDIS_THREAD, [embedLua()]);
+  const wasmFile = path.join(LUA_FOLDER, 'redis_lua.wasm');
+  const redis = await bundleThread('packages/redis/src/execution/threads/thread-main.ts', REDIS_THREAD, [
+    embedLua(withStackPages(readFileSync(wasmFile))),
+  ]);
+  await bundleThread(path.relative(fromRoot(''), path.join(LUA_FOLDER, 'index.node.mjs')), METERED_LUA, [
+    embedLua(await meterWasm(readFileSync(wasmFile), METERED_PAGES)),
+  ]);
   writeIfChanged(path.join(path.dirname(REDIS_THREAD), 'LICENSES'), licensesOf([redis]));
   return [tree, redis];
 }
@@ -51,19 +64,26 @@ function writeIfChanged(file, text) {
  * The Lua engine loads its WebAssembly and its glue code from files beside itself. A thread's program is text, and has
  * no such place.
  */
-function embedLua() {
-  const folder = path.dirname(createRequire(fromRoot('packages/redis/')).resolve('lua-redis-wasm'));
-  const wasm = withStackPages(readFileSync(path.join(folder, 'redis_lua.wasm'))).toString('base64');
+function embedLua(wasm) {
   const replacements = {
     'index.node.mjs': [
       ['await loadGlueFactory(options)', "(await import('./redis_lua.mjs')).default"],
-      ['await loadWasmBinary(options)', `Buffer.from('${wasm}', 'base64')`],
+      ['await loadWasmBinary(options)', `Buffer.from('${wasm.toString('base64')}', 'base64')`],
+      // The package does not handle a failure of this promise, which would end the process.
+      [
+        'WebAssembly.instantiate(wasmBinary, imports)',
+        'Promise.resolve({ instance: new WebAssembly.Instance(new WebAssembly.Module(wasmBinary), imports) })',
+      ],
       ['import.meta.url', 'process.execPath'],
     ],
     'redis_lua.mjs': [
       ['import.meta.url', 'process.execPath'],
       // For lua-stack.ts.
       ['var stackSave=', 'Module.setStackPointer=stackRestore;var stackSave='],
+      // For metered-lua.ts.
+      ['assignWasmExports(wasmExports){', 'assignWasmExports(wasmExports){Module.stepsLeft=wasmExports.stepsLeft;'],
+      // The engine prints why it aborts, which would break the format of the node's log.
+      ['console.error.bind(console)', '()=>{}'],
     ],
   };
   return {

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
-import { bundleThreads, REDIS_THREAD, TREE_THREAD } from '../../../scripts/bundle/threads.js';
+import { bundleThreads, METERED_LUA, REDIS_THREAD, TREE_THREAD } from '../../../scripts/bundle/threads.js';
 
 const root = new URL('../../../', import.meta.url);
 
@@ -93,7 +93,7 @@ it(
   'bundling the threads for a test run does not rewrite bundles that are up to date',
   { tags: 'release' },
   async () => {
-    const files = [TREE_THREAD, REDIS_THREAD, path.join(REDIS_THREAD, '../LICENSES')];
+    const files = [TREE_THREAD, REDIS_THREAD, METERED_LUA, path.join(REDIS_THREAD, '../LICENSES')];
     const times = () => files.map((file) => statSync(file).mtimeMs);
     const before = times();
     await bundleThreads();

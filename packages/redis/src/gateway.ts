@@ -10,8 +10,9 @@ import { Session } from './session/session.ts';
 import type { RedisGatewayOptions } from './shared.ts';
 import { Shared } from './shared.ts';
 
-/** The same path from `src` and from `dist`. */
+/** The same paths from `src` and from `dist`. */
 const THREAD_PROGRAM = '../dist/bundle/redis-thread.cjs';
+const LUA_PROGRAM = '../dist/bundle/metered-lua.cjs';
 /** A refused client has so long to read the reason. */
 const REFUSAL_MS = 1000;
 
@@ -22,7 +23,8 @@ export class RedisGateway {
 
   constructor(options: RedisGatewayOptions) {
     // Read now, because an upgrade may replace the program's files before the first script comes.
-    this.#shared = new Shared(options, readFileSync(new URL(THREAD_PROGRAM, import.meta.url), 'utf8'));
+    const read = (program: string): string => readFileSync(new URL(program, import.meta.url), 'utf8');
+    this.#shared = new Shared(options, read(THREAD_PROGRAM), read(LUA_PROGRAM));
   }
 
   /** The socket must allow half-open connections. If `peer` throws at once, the client gets that error. */

@@ -109,7 +109,7 @@ export class Shared {
   }, TICK_MS).unref();
   #bufferedBytes = 0;
 
-  constructor(options: RedisGatewayOptions, threadProgram: string) {
+  constructor(options: RedisGatewayOptions, threadProgram: string, luaProgram: string) {
     const { node, settings, metrics, release, sentinelName, startThread, onError } = options;
     this.metrics = new RedisMetrics(metrics);
     this.release = release;
@@ -127,7 +127,7 @@ export class Shared {
     this.hasLongSlots = longSlots > 0;
     this.onError = onError;
     this.#pool = new ClientPool(settings.limits.httpClientsMax, settings.timings.httpIdleMs);
-    this.#runners = new Runners(() => startThread(threadProgram), ordinaryLimits(redisResultBytesMax));
+    this.#runners = new Runners(() => startThread(threadProgram), ordinaryLimits(redisResultBytesMax), luaProgram);
     this.large = new LargeRequests(() => startThread(threadProgram), largeLimits(redisResultBytesMax));
   }
 

@@ -7,7 +7,11 @@ import { Shared } from '../src/shared.ts';
 it('evicts from the token that buffers the most, not the largest connection, and names that token', async () => {
   const settings = settingsWith({ limits: { redisBufferedBytesMax: 100 } });
   const node = { layout: () => undefined };
-  const shared = new Shared({ node, settings, metrics: new MetricsRegistry() } as unknown as RedisGatewayOptions, '');
+  const shared = new Shared(
+    { node, settings, metrics: new MetricsRegistry() } as unknown as RedisGatewayOptions,
+    '',
+    '',
+  );
   const refused: string[] = [];
   const hold = (token: string, bytes: number): void => {
     const account = unlistedAccount([token], () => refused.push(token));

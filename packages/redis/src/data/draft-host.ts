@@ -76,6 +76,8 @@ export interface DraftHost {
   fetch(needs: readonly string[]): void;
   /** Called before a command handles so many elements. Throws like `fetch` if it needs a thread or more time. */
   expectWork?(elements: number): void;
+  /** Counts the bytes that a batch with scripts handles on the event loop. Throws like `fetch` if it needs a thread. */
+  readonly charge?: ((bytes: number) => void) | undefined;
 }
 
 export function checkKeyCount(count: number, keysMax: number): void {

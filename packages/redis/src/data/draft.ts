@@ -182,6 +182,7 @@ export class Draft {
   set(name: string, value: Value | LongText, ttl: Ttl | Deadline): void {
     if (hasRunOut(ttl)) return this.delete(name);
     const key = this.keyOf(name);
+    if (typeof value === 'string' || value instanceof LongText) this.host.charge?.(value.length);
     if (this.#values.get(key) !== value && POPPED.includes(typeOf(value)) && !this.filled.has(key))
       this.filled.set(key, this.step);
     this.#values.set(key, value);
@@ -309,7 +310,9 @@ export class Draft {
 
   #read(need: string): Stored | undefined {
     if (!this.host.reads.has(need)) this.host.fetch([need]);
-    return this.host.reads.get(need);
+    const stored = this.host.reads.get(need);
+    this.host.charge?.(stored?.value.length ?? 0);
+    return stored;
   }
 
   #stored(key: string): Stored | undefined {

@@ -114,6 +114,7 @@ export class Writes implements PageHost {
     if (missing.length > 0) this.#host.fetch(missing.map(({ query }) => query));
     return wanted.map(({ key, query, cached }) => {
       const text = cached ?? reads.get(query)?.value;
+      this.#host.charge?.(text?.length ?? 0);
       if (cached === undefined && text !== undefined) pageCache.set(key, text);
       return text;
     });

@@ -20,7 +20,7 @@ import { checkResultBytes, encodeReply, isNullReply } from '../resp/encode-reply
 import type { Reply } from '../resp/reply.ts';
 import { NO_ARRAY, replyOf } from '../resp/reply.ts';
 
-export interface Batch extends Omit<DraftHost, 'fetch' | 'expectWork' | 'pageCache'>, RunLimits {
+export interface Batch extends Omit<DraftHost, 'fetch' | 'expectWork' | 'charge' | 'pageCache'>, RunLimits {
   readonly steps: readonly Step[];
 }
 
@@ -61,10 +61,11 @@ export interface Runner {
   readonly pageCache: DraftHost['pageCache'];
   /** Called before each command, with the index of its step. False ends the batch. */
   hasTime(index: number): boolean;
-  /** Blocks until `needs` have been added to the batch's reads. Returns false to end the batch. */
+  /** Returns once `needs` have been added to the batch's reads. Returns false to end the batch. */
   read?(needs: readonly string[]): boolean;
   /** Called after each step, with the size of the replies so far. A retryable error that it throws ends the run. */
   holdReplies?(bytes: number): void;
+  readonly charge?: DraftHost['charge'];
   evaluate?(draft: Draft, script: Script, args: Arguments): Reply;
 }
 
@@ -80,8 +81,12 @@ const ELEMENTS_ON_LOOP_MAX = 5000;
  * many keys do.
  */
 const ELEMENTS_PER_KEY = 12;
-const TOO_SLOW = new Error('the command needs a thread');
-const UNREAD = new Error('the draft lacks a read');
+/** What `charge` counts for an element. */
+const ELEMENT_BYTES = 256;
+/** Ends a run as `out-of-time`. */
+export const TOO_SLOW = new Error('the command needs a thread');
+/** Ends a run as `unread`. */
+export const UNREAD = new Error('the draft lacks a read');
 
 /**
  * Runs the steps on a new draft. If a command needs an unread key and the runner cannot wait for it, the run continues,
@@ -89,6 +94,7 @@ const UNREAD = new Error('the draft lacks a read');
  */
 export function runBatch(batch: Batch, runner: Runner): Outcome {
   const { steps, resultBytesMax } = batch;
+  const { pageCache, charge } = runner;
   const isJoined = steps.length > 1 && !batch.isLarge;
   const replyBytesMax = isJoined ? resultBytesMax * JOINED_SHARE : resultBytesMax;
   const unread = new Set<string>();
@@ -103,8 +109,9 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
     allElements += elements;
     if (!batch.isLarge) checkKeyCount(allElements / ELEMENTS_PER_KEY, batch.keysMax);
     if (runner.read === undefined && elements > ELEMENTS_ON_LOOP_MAX) throw TOO_SLOW;
+    charge?.(ELEMENT_BYTES * elements);
   };
-  const draft = new Draft(extended(batch, { pageCache: runner.pageCache, fetch, expectWork }));
+  const draft = new Draft(extended(batch, { pageCache, fetch, expectWork, charge }));
   const replies: string[] = [];
   let replyBytes = 0;
   /** Runs a step and stores its reply. Returns false if the time is up. */

@@ -11,7 +11,8 @@
  * 3. Find `exports`, `handlers.pcall` and the call of `_eval_with_args` in the package's dist/index.node.mjs. Its codec
  *    also has the tags of lua-values.ts.
  * 4. Build. `embedLua` in scripts/bundle/threads.js patches the package's files, and fails if a patch no longer fits.
- * 5. Run differential.ci.test.ts and deep-scripts.ci.test.ts.
+ *    Check in scripts/bundle/meter-wasm.js that each new import or bulk instruction pays for its work.
+ * 5. Run differential.ci.test.ts, deep-scripts.ci.test.ts and script-runner.test.ts.
  *
  * State: the addresses of the main thread and of the latest result. Invariant: the engine's memory never grows, so
  * `heap` stays valid.
@@ -38,12 +39,15 @@ const SPAN = { bytes: 8, address: 0, length: 4 };
 /** An encoded list of arguments has their count, and then the length and text of each. */
 const ARGUMENTS = { emptyBytes: 4, firstText: 8 };
 
-/** The engine's memory besides its stack. */
+/** The memory of the thread's engine, besides its stack. */
 const ENGINE_BYTES = 64 * 1024 * 1024;
+const EMPTY_BLOCK = Buffer.alloc(4096);
 /** The length up to which a loop over a string is faster than a call of `Buffer`. */
 const SHORT_BYTES = 32;
 
 interface EngineExports extends EngineMemory {
+  /** Only the metered engine has it. */
+  readonly stepsLeft: { value: number };
   _free_mem(address: number): void;
   _eval_with_args(span: number, code: number, codeBytes: number, args: number, argBytes: number, keys: number): void;
 }
@@ -80,10 +84,26 @@ export class LuaInternals {
 
   /**
    * Reduces the engine's memory, for which there is no setting, by allocating the rest. That block is never touched, so
-   * it is not resident.
+   * it is not resident. The metered engine is smaller than any such limit.
    */
   limitMemory(bytesMax: number): void {
-    if (bytesMax < ENGINE_BYTES) this.exports._alloc(ENGINE_BYTES - bytesMax);
+    if (bytesMax < ENGINE_BYTES && this.heap.length >= ENGINE_BYTES) this.exports._alloc(ENGINE_BYTES - bytesMax);
+  }
+
+  /**
+   * Copies the memory of the engine, which must not be running, and returns the function that restores it. The copy
+   * omits the blocks at the end that the allocator has not touched, and on whose content it does not rely.
+   */
+  checkpoint(): () => void {
+    const { heap } = this;
+    let end = heap.length;
+    while (EMPTY_BLOCK.equals(heap.subarray(end - EMPTY_BLOCK.length, end))) end -= EMPTY_BLOCK.length;
+    const copy = Buffer.from(heap.subarray(0, end));
+    const resultAddress = this.#resultAddress;
+    return () => {
+      heap.set(copy);
+      this.#resultAddress = resultAddress;
+    };
   }
 
   /** Unlocks or locks a table, given its `tostring` text. The engine has no call for that. */

@@ -5,8 +5,10 @@
 import { VALUE_BYTES_MAX } from '../../limits.ts';
 import { NUMBERS } from './lua-numbers.ts';
 
-/** The code that installs the prelude. Its arguments are the prelude and a random seed. */
-export const INSTALL = "loadstring(ARGV[1], '=prelude')(ARGV[2])";
+/** The code that installs the prelude, which is its argument. */
+export const INSTALL = "loadstring(ARGV[1], '=prelude')()";
+/** The code that seeds the engine's own random numbers with its argument. */
+export const SEED = "getmetatable('').seed(ARGV[1])";
 /**
  * The code that runs a script. The script's arguments are followed by its source, a flag that says whether the source
  * is included, and its SHA-1. The code returns an array with the result, or nil if it needs the source.
@@ -42,6 +44,7 @@ local tostring = tostring
 local type = type
 local format = string.format
 local running = coroutine.running
+local randomseed = math.randomseed
 
 local isRunning
 local isStopped
@@ -54,7 +57,6 @@ local function toggleReadOnly()
   )
 end
 
-math.randomseed((...))
 toggleReadOnly()`;
 
 /**
@@ -162,10 +164,10 @@ end
 function _G.pcall(...) return finishPcall(pcall(...)) end`;
 
 /**
- * The part behind `RUN` and `FEED`. A result is a string, a number, false for null, or an array that begins with a
- * marker of RESP; see `fromLua`. A failure has the marker `!`, its text, and its line unless a tail call has lost that.
- * A long string has the marker `$`, and the address of a table that holds it, because the engine would copy it three
- * times.
+ * The part behind `RUN`, `FEED` and `SEED`. A result is a string, a number, false for null, or an array that begins
+ * with a marker of RESP; see `fromLua`. A failure has the marker `!`, its text, and its line unless a tail call has
+ * lost that. A long string has the marker `$`, and the address of a table that holds it, because the engine would copy
+ * it three times.
  */
 const RUNNER = `
 local function field(value, name, wantedType)
@@ -236,6 +238,11 @@ end
 local compiled = {}
 local compiledBytes = 0
 local fed
+
+getmetatable('').seed = function(seed)
+  if isRunning then error('a script cannot seed the engine') end
+  randomseed(seed)
+end
 
 getmetatable('').feed = function()
   if isRunning then error('a script cannot run another') end

@@ -16,7 +16,7 @@ export interface EngineMemory {
 }
 
 /**
- * The size of the stack. It holds the deepest recursion that Lua allows: 200 C calls, and within them JSON nested 8,000
+ * The size of a stack that holds the deepest recursion that Lua allows: 200 C calls, and within them JSON nested 8,000
  * deep.
  */
 export const STACK_BYTES = 1536 * 1024;
@@ -25,14 +25,23 @@ const GUARD = Buffer.alloc(16 * 1024, 'guard');
 const ALIGNMENT = 16;
 
 export class LuaStack {
+  readonly #memory: EngineMemory;
   readonly #guard: Uint8Array;
+  readonly #top: number;
 
   /** Moves the stack of the engine, which must not be running. */
-  constructor(memory: EngineMemory) {
-    const start = memory._alloc(STACK_BYTES);
+  constructor(memory: EngineMemory, bytes: number) {
+    const start = memory._alloc(bytes);
+    this.#memory = memory;
     this.#guard = memory.HEAPU8.subarray(start, start + GUARD.length);
+    this.#top = (start + bytes) & -ALIGNMENT;
+    this.clear();
+  }
+
+  /** Drops all frames, and renews the guard. */
+  clear(): void {
     this.#guard.set(GUARD);
-    memory.setStackPointer((start + STACK_BYTES) & -ALIGNMENT);
+    this.#memory.setStackPointer(this.#top);
   }
 
   get hasOverflowed(): boolean {

@@ -1,14 +1,15 @@
 /**
- * Runs scripts on a draft. Only the thread's program includes this file, and with it the engine.
+ * Runs scripts on a draft, in the engine of a thread or in that of the event loop.
  *
  * The engine's instruction limit stops neither a loop around `pcall` nor a slow pattern, and an exception can leave the
- * engine broken. So the gateway terminates the thread at a script's deadline, and after any exception.
+ * engine broken. So the gateway terminates the thread at a script's deadline, and after any exception. The event loop
+ * has metered-lua.ts instead.
  *
  * State: the engine, which keeps the compiled scripts, and the script that is running. Invariant: after `evaluate` has
- * thrown a `RangeError` or an error of the engine, the engine is not used again.
+ * thrown a `RangeError` or an error of the engine, the engine is used again only from a checkpoint.
  */
 import { randomInt } from 'node:crypto';
-import { load } from 'lua-redis-wasm';
+import type { load } from 'lua-redis-wasm';
 import type { Arguments } from '../../commands/command.ts';
 import type { Script } from '../../commands/scripts.ts';
 import { splitScriptArguments } from '../../commands/scripts.ts';
@@ -26,7 +27,7 @@ import type { Reply } from '../../resp/reply.ts';
 import { error, fail, ReplyError } from '../../resp/reply.ts';
 import { bytesOf } from '../../resp/request-parser.ts';
 import { LuaInternals } from './lua-internals.ts';
-import { FEED, INSTALL, PRELUDE, RUN, STOP } from './lua-prelude.ts';
+import { FEED, INSTALL, PRELUDE, RUN, SEED, STOP } from './lua-prelude.ts';
 import { LuaStack } from './lua-stack.ts';
 import { fromLua, HEADER_BYTES, TAG, toLua } from './lua-values.ts';
 import type { Caller } from './script-calls.ts';
@@ -42,6 +43,8 @@ const ENGINE_BYTES_PER_RESULT_BYTE = 4;
  * The memory that an item of a command's reply is charged besides its text. Only a budget below the default counts it.
  */
 const REPLY_ITEM_BYTES = 128;
+/** What a command is charged besides its arguments and its reply. */
+const CALL_BYTES = 1024;
 
 const redisProps = {
   REDIS_VERSION: { value: '7.0.0' },
@@ -54,6 +57,12 @@ const redisProps = {
   replicate_commands: { returns: true },
   set_repl: { returns: null },
 };
+
+export interface Engine {
+  readonly load: typeof load;
+  /** The size of the C stack. */
+  readonly stackBytes: number;
+}
 
 interface Running extends Caller {
   protocol: Protocol;
@@ -73,7 +82,7 @@ export class Lua {
     this.#resultBytesMax = resultBytesMax;
   }
 
-  static async start(resultBytesMax = RESULT_BYTES_MAX): Promise<Lua> {
+  static async start({ load, stackBytes }: Engine, resultBytesMax = RESULT_BYTES_MAX): Promise<Lua> {
     const lua = new Lua(resultBytesMax);
     const module = await load({ profile: 'redis-7.0', limits: { maxFuel: FUEL }, redisProps });
     const engine = module.create({
@@ -89,15 +98,29 @@ export class Lua {
       log: () => undefined,
     });
     lua.#internals = new LuaInternals(module, engine);
-    lua.#stack = new LuaStack(lua.#internals.exports);
+    lua.#stack = new LuaStack(lua.#internals.exports, stackBytes);
     lua.#internals.limitMemory(ENGINE_BYTES_PER_RESULT_BYTE * resultBytesMax);
-    // The prelude gets a random seed. Otherwise every engine would start with the same one, and all nodes would
-    // generate the same numbers.
-    const installed = engine.evalWithArgs(INSTALL, [], [PRELUDE, String(randomInt(2 ** 31))]);
+    const installed = engine.evalWithArgs(INSTALL, [], [PRELUDE]);
     if (installed !== null)
       throw new Error(`the Lua prelude has failed: ${String((installed as { err: unknown }).err)}`);
     lua.#internals.interceptHostCalls((thread) => lua.#runCommand(lua.#running, thread));
+    lua.#seed();
     return lua;
+  }
+
+  /** The steps that the metered engine may still take. */
+  get meter(): { value: number } {
+    return this.#internals.exports.stepsLeft;
+  }
+
+  /** Returns a function that puts the engine back into its present state, whatever has broken it. */
+  checkpoint(): () => void {
+    const restoreMemory = this.#internals.checkpoint();
+    return () => {
+      restoreMemory();
+      this.#stack.clear();
+      this.#seed();
+    };
   }
 
   evaluate(draft: Draft, script: Script, args: Arguments): Reply {
@@ -113,7 +136,12 @@ export class Lua {
     if (running.failure !== undefined) throw running.failure;
     // The prelude catches the script's own errors.
     if (resultTag !== TAG.array) throw new RangeError('its result is nested too deeply');
-    return this.#readResult(script);
+    return this.#readResult(draft, script);
+  }
+
+  /** Gives the engine a random seed. Otherwise all nodes would generate the same numbers. */
+  #seed(): void {
+    this.#internals.run(SEED, [], [String(randomInt(2 ** 31))]);
   }
 
   /** Runs a script, and passes its source only if the engine has not compiled it. Returns the tag of its result. */
@@ -128,11 +156,12 @@ export class Lua {
     return this.#internals.run(RUN, keys, [...values, script.source, 'new', script.sha]);
   }
 
-  #readResult(script: Script): Reply {
+  #readResult({ host }: Draft, script: Script): Reply {
     const internals = this.#internals;
     let bytes = 0;
     const unbox = (table: string): string => {
       const address = internals.firstValueOf(table);
+      host.charge?.(internals.lengthAt(address));
       bytes += internals.lengthAt(address);
       checkResultBytes(bytes, Math.min(this.#resultBytesMax, RESULT_BYTES_MAX));
       return internals.textAt(address);
@@ -159,11 +188,15 @@ export class Lua {
       replyBytes += itemBytes + bytes;
       if (replyBytes > this.#resultBytesMax) fail('ERR the reply is too large');
     };
+    const { host } = running.draft;
     try {
       if (running.failure !== undefined) throw running.failure;
+      host.charge?.(CALL_BYTES);
       const words = this.#wordsOf(thread);
       const reply = callFromScript(running, words);
-      return toLua(reply, running.protocol, charge);
+      const encoded = toLua(reply, running.protocol, charge);
+      host.charge?.(replyBytes);
+      return encoded;
     } catch (cause) {
       if (cause instanceof ReplyError) return toLua(error(cause.message), running.protocol, charge);
       running.failure = cause as Error;
@@ -183,6 +216,7 @@ export class Lua {
       const word = internals.textAt(at);
       bytes += ARGUMENT_BYTES + word.length;
       words.push(word);
+      this.#running.draft.host.charge?.(ARGUMENT_BYTES + word.length);
     }
     if (bytes > this.#resultBytesMax) {
       const refusal = `it passed too much data to commands, more than ${this.#resultBytesMax} bytes; pass less`;

@@ -1,6 +1,7 @@
 /**
- * Decides where a batch runs. Scripts run in their own thread. Other batches run on the event loop, and slow ones in a
- * second thread, so that they neither delay the node nor wait behind a runaway script.
+ * Decides where a batch runs. Scripts that are not short (script-runner.ts) run in their own thread. Other batches run
+ * on the event loop, and slow ones in a second thread, so that they neither delay the node nor wait behind a runaway
+ * script.
  */
 import type { Worker } from 'node:worker_threads';
 import { extended } from '@kvorum/common/internal';
@@ -10,38 +11,43 @@ import type { RunLimits } from '../../limits.ts';
 import { arePlain } from '../plain-steps.ts';
 import type { Batch } from '../run-batch.ts';
 import { runBatch } from '../run-batch.ts';
-import type { ThreadRun } from './batch-thread.ts';
 import { BatchThread } from './batch-thread.ts';
 import { LoopTurns } from './loop-turns.ts';
 import { createPageCache } from './page-cache.ts';
+import type { ScriptRun } from './script-runner.ts';
+import { ScriptRunner } from './script-runner.ts';
 import type { ThreadOutcome } from './thread-protocol.ts';
 
-export interface Run extends ThreadRun {
+export interface Run extends ScriptRun {
   /** Whether earlier runs have shown that the batch is too slow for the event loop. */
   readonly isSlow: boolean;
-  /** See `Runner.holdReplies`. */
-  readonly holdReplies: (bytes: number) => void;
 }
 
 export class Runners {
   readonly limits: RunLimits;
   readonly #scriptThread: BatchThread;
+  readonly #scripts: Pick<ScriptRunner, 'run'>;
   readonly #slowBatchThread: BatchThread;
   readonly #turns = new LoopTurns();
   readonly #pageCache: DraftHost['pageCache'];
 
-  constructor(startThread: () => Worker, limits: RunLimits) {
+  /** Without the program of the metered Lua engine, every script runs in the thread. */
+  constructor(startThread: () => Worker, limits: RunLimits, luaProgram?: string) {
     this.limits = limits;
     this.#pageCache = createPageCache(limits.resultBytesMax);
     this.#scriptThread = new BatchThread(startThread);
     this.#slowBatchThread = new BatchThread(startThread);
+    this.#scripts =
+      luaProgram === undefined
+        ? this.#scriptThread
+        : new ScriptRunner(this.#scriptThread, { luaProgram, turns: this.#turns, pageCache: this.#pageCache });
   }
 
   /** Runs the batch once. */
   run(input: Omit<Batch, keyof RunLimits>, run: Run): Promise<ThreadOutcome> {
     const batch = extended(input, this.limits);
-    const needsThread = batch.isLarge ? !arePlain(batch.steps) : hasScript(batch.steps);
-    if (needsThread) return this.#scriptThread.run(batch, run);
+    const runsAsScript = batch.isLarge ? !arePlain(batch.steps) : hasScript(batch.steps);
+    if (runsAsScript) return this.#scripts.run(batch, run);
     if (run.isSlow) return this.#slowBatchThread.run(batch, run);
     const { holdReplies } = run;
     return this.#turns.run((hasTime) => runBatch(batch, { pageCache: this.#pageCache, hasTime, holdReplies }));

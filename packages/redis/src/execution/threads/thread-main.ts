@@ -4,8 +4,10 @@
  */
 import type { MessagePort } from 'node:worker_threads';
 import { parentPort, receiveMessageOnPort } from 'node:worker_threads';
+import { load } from 'lua-redis-wasm';
 import { hasScript } from '../../commands/request.ts';
 import type { DraftHost, Stored } from '../../data/draft-host.ts';
+import { STACK_BYTES } from '../lua/lua-stack.ts';
 import { Lua } from '../lua/lua.ts';
 import { runBatch } from '../run-batch.ts';
 import { Assumptions } from './assumptions.ts';
@@ -23,8 +25,6 @@ const readAhead = new ReadAhead();
 let lua: Lua | undefined;
 let pageCache: DraftHost['pageCache'] | undefined;
 
-// `console.error` is silenced, because the engine prints why it aborts, which would break the format of the node's log.
-Object.assign(console, { error: () => undefined });
 // An exception ends the thread, and with it an engine that may be broken.
 port.on('message', (task: ThreadTask) => {
   const running = task.batch.isLarge ? runPacked(task) : run(task);
@@ -38,7 +38,7 @@ function runPacked(packed: ThreadTask): Promise<unknown> {
 }
 
 async function run({ batch, mayAssume, shared }: ThreadTask): Promise<ThreadOutcome> {
-  if (hasScript(batch.steps)) lua ??= await Lua.start(batch.resultBytesMax);
+  if (hasScript(batch.steps)) lua ??= await Lua.start({ load, stackBytes: STACK_BYTES }, batch.resultBytesMax);
   const reads = batch.reads as Map<string, Stored | undefined>;
   const guesser = readAhead.begin(batch.steps, reads, mayAssume && !batch.isLarge);
   const expected: string[] = [];

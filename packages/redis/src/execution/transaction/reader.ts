@@ -13,6 +13,7 @@ import { FOREIGN_HEAD } from '../../data/draft-host.ts';
 import { parseItems } from '../../data/items.ts';
 import { isPageOrMessage, isReadAhead, KEPT_PREFIXES, parseQuery, queryOf } from '../../data/names.ts';
 import { headKeyOf, PAGE_BYTES, smallPagesOf, STAMP_BYTES } from '../../data/pages.ts';
+import type { Link } from '../../data/value.ts';
 import { decodeLink } from '../../data/value.ts';
 import { fromBytes, toBytes } from '../../resp/reply.ts';
 import type { Tables } from '../../services/pubsub/subscriber-counts.ts';
@@ -20,7 +21,7 @@ import { isForbidden } from '../failures.ts';
 import type { DirectReads } from './direct-reads.ts';
 import { confirmLeaders, isDirect } from './direct-reads.ts';
 import type { Hold } from './read-budget.ts';
-import type { Residents } from './residents.ts';
+import type { Resident, Residents } from './residents.ts';
 import type { Store } from './store.ts';
 import { READ_BYTES } from './store.ts';
 import { validate } from './validate.ts';
@@ -125,6 +126,26 @@ export class Reader {
         resolve();
       });
     });
+  }
+
+  /** Reads a key or a page from a shortcut, without waiting. Returns false if it needs `load`. */
+  loadNow(need: string): boolean {
+    if (this.values.has(need)) return true;
+    if (this.#loading.has(need)) return false;
+    const query = parseQuery(need);
+    if (query !== undefined) {
+      const [kind, argument] = query;
+      if (kind !== 'page') return false;
+      const value = this.#readPageDirectly(argument.slice(STAMP_BYTES), argument.slice(0, STAMP_BYTES));
+      if (value !== undefined) this.#setValue(need, { value, version: 0, expiresInMs: undefined });
+      return value !== undefined;
+    }
+    const { direct, resident } = this.#readShortcuts(need);
+    if (direct === undefined && resident === undefined) return false;
+    const stored = direct ? this.#storedOf(direct) : resident?.stored;
+    this.#addKey(need, stored, direct);
+    this.hasLink ||= linkIn(need, stored) !== undefined;
+    return true;
   }
 
   /** Records the keys as absent without reading them. Returns false if one is known to exist. */
@@ -255,9 +276,7 @@ export class Reader {
       }
       return;
     }
-    const direct = this.#shortcuts.directReads?.read(toBytes(need));
-    this.#hasIndirectRead ||= direct === undefined;
-    const resident = direct ? undefined : this.#shortcuts.residents?.get(this.#store, need);
+    const { direct, resident } = this.#readShortcuts(need);
     const record = resident ? undefined : (direct ?? (await this.#readKeyOrHead(need)));
     if (this.values.has(need)) return;
     if (record === 'foreign') return this.#setValue(need, FOREIGN_HEAD);
@@ -266,7 +285,7 @@ export class Reader {
     const stored = record ? this.#storedOf(record) : resident?.stored;
     if (isGuess && this.#exceedsGuessBudget(stored?.value.length ?? 0)) return;
     this.#addKey(need, stored, record);
-    const link = stored && !isPageOrMessage(need) ? decodeLink(stored.value) : undefined;
+    const link = linkIn(need, stored);
     if (link === undefined) return;
     const headKey = headKeyOf(link.id);
     this.hasLink = true;
@@ -274,6 +293,12 @@ export class Reader {
     await this.#guess(headKey);
     const head = this.values.get(headKey)?.value ?? '';
     await this.#readInRounds(smallPagesOf(link, head), (page) => this.#guess(page));
+  }
+
+  #readShortcuts(key: string): { direct: RecordRead | undefined; resident: Resident | undefined } {
+    const direct = this.#shortcuts.directReads?.read(toBytes(key));
+    this.#hasIndirectRead ||= direct === undefined;
+    return { direct, resident: direct ? undefined : this.#shortcuts.residents?.get(this.#store, key) };
   }
 
   async #answerQuery(kind: string, argument: string): Promise<string | undefined> {
@@ -294,13 +319,13 @@ export class Reader {
 
   /** Reads a page or a chunk. Neither changes under its stamp, so a direct read that finds it needs no validation. */
   async #readPage(key: string, stamp: string): Promise<string | undefined> {
-    const textOf = (read: RecordRead | undefined): string | undefined => {
-      const text = read?.found && fromBytes(read.found.value);
-      return text?.startsWith(stamp) === true ? text : undefined;
-    };
-    const text = textOf(this.#shortcuts.directReads?.read(toBytes(key))) ?? textOf(await this.#readKey(key, false));
+    const text = this.#readPageDirectly(key, stamp) ?? textWithStamp(await this.#readKey(key, false), stamp);
     if (text === undefined) this.hasStalePage = true;
     return text;
+  }
+
+  #readPageDirectly(key: string, stamp: string): string | undefined {
+    return textWithStamp(this.#shortcuts.directReads?.read(toBytes(key)), stamp);
   }
 
   #readKeyOrHead(key: string): Promise<RecordRead | 'foreign'> {
@@ -338,6 +363,15 @@ export class Reader {
     this.#hold(this.#bytes);
     this.values.set(need, stored);
   }
+}
+
+function linkIn(key: string, stored: Stored | undefined): Link | undefined {
+  return stored && !isPageOrMessage(key) ? decodeLink(stored.value) : undefined;
+}
+
+function textWithStamp(read: RecordRead | undefined, stamp: string): string | undefined {
+  const text = read?.found && fromBytes(read.found.value);
+  return text?.startsWith(stamp) === true ? text : undefined;
 }
 
 function isLinearizable(read: RecordRead | undefined): read is RecordRead {

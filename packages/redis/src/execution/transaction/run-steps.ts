@@ -24,11 +24,12 @@ export async function runSteps(
 ): Promise<Done | Stopped | Refused> {
   const { account } = store;
   const read = (needs: readonly string[], guesses?: readonly string[]): Promise<void> => reader.load(needs, guesses);
+  const readNow = (needs: readonly string[]): boolean => needs.every((need) => reader.loadNow(need));
   const holdReplies = (bytes: number): void => reader.holdReplies(bytes);
   let isSlow = false;
   let mayAssume = true;
   for (let runs = 1; ; runs += 1) {
-    let outcome = await runners.run(batch, { account, deadlineMs, isSlow, mayAssume, read, holdReplies });
+    let outcome = await runners.run(batch, { account, deadlineMs, isSlow, mayAssume, read, readNow, holdReplies });
     if (outcome.type === 'assumed') {
       // Wrong assumptions may cost one run at most.
       if (outcome.outcome === undefined || outcome.keys.length > 0) mayAssume = false;
