@@ -130,6 +130,8 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
       return part('snapshot', NO_GROUP, `cluster snapshot: ${message.body.step}`);
     case 'snapshot-request':
       return part('snapshot', message.group, `snapshot request, part ${message.part}`);
+    case 'snapshot-inventory':
+      return part('snapshot', message.group, `list ${message.number} of kept records, ${message.digests.length} keys`);
     case 'snapshot-retain':
       return part('snapshot', message.group, `keep the log from ${message.index} on`);
     case 'snapshot-lost':

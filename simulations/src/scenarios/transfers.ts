@@ -1,4 +1,4 @@
-/** A slow snapshot transfer, whose senders crash or are cut off. */
+/** A slow snapshot transfer, whose senders crash or are cut off, or whose receiver restarts. */
 import type { Scenario } from '../run/run.ts';
 import { setHistory } from './set-history.ts';
 
@@ -30,8 +30,8 @@ export const interruptedTransfer: Scenario = {
       world.runFor(800);
       world.start(away);
       world.runFor(random.int(150, 450));
-      if (random.chance(0.7)) nemesis.cut(away, sender);
-      else nemesis.crash(random.pick([leader, sender]));
+      if (random.chance(0.6)) nemesis.cut(away, sender);
+      else nemesis.crash(random.pick([leader, sender, away]));
       world.runFor(1000);
       run.heal();
       world.runFor(500);

@@ -197,6 +197,8 @@ export class Disk {
   #logs = new Map<GroupId, GroupLog>();
   #states = new Map<GroupId, Map<string, Uint8Array>>();
   #shadows = new MemoryShadows();
+  /** The records of the unfinished installs that outlast a restart. */
+  #unfinished = new Map<GroupId, Map<string, Uint8Array>>();
   /** Caches each state's hash until the state changes. */
   readonly #stateHashes = new WeakMap<Map<string, Uint8Array>, string>();
   /** The number of WAL commits. */
@@ -242,9 +244,9 @@ export class Disk {
     return (this.#logs.has(group) && !this.hasTombstone(group)) || (this.#states.get(group)?.size ?? 0) > 0;
   }
 
-  /** The records of a group's applied state and of its shadows, with one character per byte. */
+  /** The records of a group's applied state, shadows and unfinished install, with one character per byte. */
   stateText(group: GroupId): string {
-    const states = [this.#states.get(group), ...this.#shadows.statesOf(group).values()];
+    const states = [this.#states.get(group), this.#unfinished.get(group), ...this.#shadows.statesOf(group).values()];
     const values = states.flatMap((state) => [...(state?.values() ?? [])]);
     return values.map((value) => Array.from(value, (byte) => String.fromCharCode(byte)).join('')).join('');
   }
@@ -319,6 +321,7 @@ export class Disk {
     this.#commitCount = 0;
     this.#states = new Map();
     this.#shadows = new MemoryShadows();
+    this.#unfinished = new Map();
     this.#logs = new Map();
   }
 
@@ -375,6 +378,7 @@ export class Disk {
     this.#records = new Map(other.#records);
     this.#states = new Map([...other.#states].map(([group, state]) => [group, new Map(state)]));
     this.#shadows = other.#shadows.copy();
+    this.#unfinished = new Map([...other.#unfinished].map(([group, state]) => [group, new Map(state)]));
     this.#logs = new Map();
     for (const [group, log] of other.#logs)
       this.#logs.set(group, { ...log, records: new Map(log.records), segments: new Map(log.segments) });
@@ -470,6 +474,10 @@ export class Disk {
       const found = lookUpSealed((key) => this.#states.get(group)?.get(bytesToMapKey(key)), keys, bytesMax);
       user.later(this.#random.int(...SLOW_LOOKUP_US), () => done(found));
     };
+    const install = (group: GroupId, staged: Map<string, Uint8Array>, outlastsRestart: boolean): StateInstall => ({
+      ...this.#install(group, staged, outlastsRestart, queue),
+      snapshot: (range) => snapshot(staged, group, range),
+    });
     return {
       get isSlow() {
         return isSlow();
@@ -494,7 +502,9 @@ export class Disk {
         };
       },
       shadowNote: (group) => this.#shadows.noteOf(group),
-      install: (group) => this.#install(group, queue),
+      install: (group, options) => install(group, new Map(), options?.outlastsRestart === true),
+      unfinishedInstalls: () =>
+        new Map([...this.#unfinished].map(([group, staged]) => [group, install(group, staged, true)])),
       commit: (mutations, done) => {
         // A crash right after the write finds the commit still in flight, and shadows cannot be promoted twice.
         let isWritten = false;
@@ -623,9 +633,17 @@ export class Disk {
     };
   }
 
-  #install(group: GroupId, queue: CommitQueue): StateInstall {
-    const staged = new Map<string, Uint8Array>();
+  #install(
+    group: GroupId,
+    staged: Map<string, Uint8Array>,
+    outlastsRestart: boolean,
+    queue: CommitQueue,
+  ): StateInstall {
+    const end = (): void => {
+      if (this.#unfinished.get(group) === staged) this.#unfinished.delete(group);
+    };
     const add = (records: readonly StateRecord[]): void => {
+      if (outlastsRestart) this.#unfinished.set(group, staged);
       for (const { key, value } of records) {
         if (value === undefined) staged.delete(bytesToMapKey(key));
         else staged.set(bytesToMapKey(key), value);
@@ -640,11 +658,15 @@ export class Disk {
         const write = (): void => {
           this.#states.set(group, staged);
           this.#shadows.drop(group);
+          end();
         };
         queue.add({ what: 'snapshot end', delayUs: this.#commitUs(), write, tears: false, done });
       },
       // An abort cancels nothing that is already queued, not even `finish`.
-      abort: () => undefined,
+      abort: () => {
+        if (!outlastsRestart) return;
+        queue.add({ what: 'snapshot end', delayUs: this.#commitUs(), write: end, tears: false, done: () => undefined });
+      },
     };
   }
 

@@ -118,6 +118,7 @@ describe('with 8 MiB of deleted values around two keys', () => {
         othersOf: () => [2],
         incarnationOf: () => 1,
         isAlive: () => true,
+        resumesTransfers: () => true,
         isDelayed: () => false,
         onInstalled: () => undefined,
       };

@@ -455,6 +455,7 @@ export function peerMessage(target: Target, from: NodeId, incarnation: number): 
     layout: () => ({ layout: nextLayout(target) }),
     'snapshot-request': () => ({ ...transfer, atLeast: 0, resume: { index: decidedIndex, lastKey: keyOf(target) } }),
     'snapshot-part': () => ({ ...transfer, index: length, proof: proofCodec.encode(ballot), checksum: 0, records: [] }),
+    'snapshot-inventory': () => ({ group, transfer: 1, number: 0, isLast: true, checksum: 0, digests: [] }),
     'snapshot-lost': () => ({ group, transfer: 1 }),
     'snapshot-retain': () => ({ group, index: 0 }),
     spare: () => ({ spare: { instance: 'other', address: at(5), zone: 'a' } }),

@@ -355,6 +355,27 @@ function addInstalls(add: Add): void {
     });
   }
 
+  for (const end of ['finished', 'aborted']) {
+    add(`an install that outlasts a reopening is readable, and is kept until it is ${end}`, async (state, rig) => {
+      if (rig.port.unfinishedInstalls === undefined) return;
+      const unfinished = (): ReadonlyMap<GroupId, StateInstall> => rig.port.unfinishedInstalls?.() ?? new Map();
+      await state.commit(1, 'a=1');
+      await state.add(rig.port.install(1, { outlastsRestart: true }), 'b=2 c=3 d=4');
+      await state.add(rig.port.install(2), 'x=1');
+      await rig.reopen();
+      assert.deepEqual([[...unfinished().keys()], state.dump(1)], [[1], 'a=1']);
+      const install = unfinished().get(1) as StateInstall;
+      await state.add(install, 'c e=5');
+      const view = install.snapshot?.({ start: new Uint8Array(), end: undefined });
+      assert.equal(view && readAll(view), 'b=2 d=4 e=5');
+      if (end === 'finished') await state.finish(install);
+      else install.abort();
+      await state.commit(1, 'f=6');
+      await rig.reopen();
+      assert.deepEqual([unfinished().size, state.dump(1)], [0, end === 'finished' ? 'b=2 d=4 e=5 f=6' : 'a=1 f=6']);
+    });
+  }
+
   add('an install that is aborted after its end was asked for is there as a whole', async (state, rig) => {
     await state.commit(1, 'a=1 b=2');
     const install = rig.port.install(1);

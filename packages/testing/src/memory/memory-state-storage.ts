@@ -18,6 +18,8 @@ export class MemoryStateStorage implements AppliedStateStorage {
   readonly commits = new Commits();
   readonly #states = new Map<GroupId, Map<string, Uint8Array>>();
   readonly #shadows = new MemoryShadows();
+  /** The records of the unfinished installs that outlast a restart. */
+  readonly #unfinished = new Map<GroupId, Map<string, Uint8Array>>();
   /** Snapshots that were not closed. */
   openViews = 0;
   /** Installs that were given up. */
@@ -28,10 +30,14 @@ export class MemoryStateStorage implements AppliedStateStorage {
   }
 
   snapshot(group: GroupId, range?: KeyRange, reverse = false): StateSnapshot {
+    return this.#viewOf(this.#states.get(group) ?? new Map(), range, reverse);
+  }
+
+  #viewOf(state: ReadonlyMap<string, Uint8Array>, range: KeyRange | undefined, reverse: boolean): StateSnapshot {
     const start = bytesToMapKey(range?.start ?? new Uint8Array());
     const end = range?.end && bytesToMapKey(range.end);
     const isWithin = (name: string): boolean => name >= start && (end === undefined || name < end);
-    const records = inKeyOrder([...(this.#states.get(group) ?? [])].filter(([name]) => isWithin(name)));
+    const records = inKeyOrder([...state].filter(([name]) => isWithin(name)));
     if (reverse) records.reverse();
     let place = 0;
     this.openViews += 1;
@@ -63,9 +69,23 @@ export class MemoryStateStorage implements AppliedStateStorage {
     return this.#shadows.noteOf(group);
   }
 
-  install(group: GroupId): StateInstall {
+  install(group: GroupId, { outlastsRestart } = { outlastsRestart: false }): StateInstall {
     const staged = new Map<string, Uint8Array>();
+    if (outlastsRestart) this.#unfinished.set(group, staged);
+    return this.#installOf(group, staged);
+  }
+
+  /** @internal */
+  unfinishedInstalls(): ReadonlyMap<GroupId, StateInstall> {
+    return new Map([...this.#unfinished].map(([group, staged]) => [group, this.#installOf(group, staged)]));
+  }
+
+  #installOf(group: GroupId, staged: Map<string, Uint8Array>): StateInstall {
+    const end = (): void => {
+      if (this.#unfinished.get(group) === staged) this.#unfinished.delete(group);
+    };
     return {
+      snapshot: (range) => this.#viewOf(staged, range, false),
       add: (records, done) =>
         this.commits.add(() => {
           writeAll(staged, records);
@@ -75,10 +95,12 @@ export class MemoryStateStorage implements AppliedStateStorage {
         this.commits.add(() => {
           this.#states.set(group, staged);
           this.#shadows.drop(group);
+          end();
           done();
         }),
       abort: () => {
         this.aborted += 1;
+        end();
       },
     };
   }

@@ -347,12 +347,34 @@ export const storageBugs = [
       'A transfer that was interrupted goes on behind its last key at a member whose state is of another position.',
     scenario: 'interrupted-transfer',
     edits: [
-      { at: 'SnapshotSender.#open', find: 'resume?.index === index', replace: 'resume !== undefined' },
+      {
+        at: 'SnapshotSender.#open',
+        find: 'resume?.index === index && (kept === undefined || equalBytes(kept.proof, applied.snapshotProof()))',
+        replace: 'resume !== undefined',
+      },
       {
         at: 'SnapshotReceiver.#resumeAt',
-        find: 'this.#discard(fetch); fetch.install = this.#ports.stateStorage.install(fetch.group);',
-        replace: '',
+        find: 'this.#discard(received); fetch.received = this.#nothingReceived(group);',
+        replace: 'received.unload();',
       },
+    ],
+  },
+  {
+    name: 'comparison-of-keys-only',
+    breaks: 'safety',
+    area: 'storage',
+    wrong: 'A resumed transfer leaves out every key that the receiver has kept, whatever its value.',
+    scenario: 'interrupted-transfer',
+    edits: [{ at: 'Comparison.#compare', find: ' || !equalBytes(digest, digestOf(record.value))', replace: '' }],
+  },
+  {
+    name: 'comparison-without-deletions',
+    breaks: 'safety',
+    area: 'storage',
+    wrong: 'A resumed transfer leaves the receiver the keys that were deleted during the interruption.',
+    scenario: 'interrupted-transfer',
+    edits: [
+      { at: 'Comparison.#compare', find: 'differences.push({ key: listed.key, value: undefined });', replace: '' },
     ],
   },
   {

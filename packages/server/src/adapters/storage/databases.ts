@@ -480,32 +480,53 @@ class TreeStateStorage implements OwnState, StateUpkeep, SalvageableState {
     commits.addAlone(read, () => done(found ?? lookUpSealed(() => undefined, keys, bytesMax)));
   }
 
-  install(group: GroupId): StateInstall {
+  install(group: GroupId, { outlastsRestart } = { outlastsRestart: false }): StateInstall {
+    return this.#install(group, outlastsRestart, undefined);
+  }
+
+  unfinishedInstalls(): ReadonlyMap<GroupId, StateInstall> {
+    const installs = [...this.#generations.installs];
+    return new Map(installs.map(([group, generation]) => [group, this.#install(group, true, generation)]));
+  }
+
+  #install(group: GroupId, outlastsRestart: boolean, resumed: number | undefined): StateInstall {
     const generations = this.#generations;
-    let begun: number | undefined;
+    let begun = resumed;
+    const begin = (): number => (begun ??= generations.begin(group));
     let phase: 'open' | 'finishing' | 'aborted' = 'open';
     // Compaction drops the records of an aborted install, so from then on it writes nothing and never takes effect.
     return {
       add: (records, done) => {
         if (phase === 'aborted') return this.#database.commits.add([], done);
-        const generation = (begun ??= generations.begin(group));
+        const generation = begin();
+        const kept = outlastsRestart ? [generations.keepInstall(group, generation)] : [];
         const own = records.map(({ key, value }) => ({ key: dataKey(group, generation, key), value }));
-        this.#database.commits.add([generations.recordOf(group), ...own], done);
+        this.#database.commits.add([generations.recordOf(group), ...kept, ...own], done);
       },
+      snapshot: (range) => snapshotOf(this.#database.tree, group, begin(), range, false),
       finish: (done) => {
         if (phase === 'aborted') return this.#database.commits.add([], done);
         phase = 'finishing';
         const edit: Edit = { records: new Map(), effects: [] };
-        generations.makeCurrent(group, begun ?? generations.begin(group), edit);
+        generations.endInstall(group, begin(), edit);
+        generations.makeCurrent(group, begin(), edit);
         this.#database.commits.add([...edit.records.values()], () => this.#onCommitted(edit, done));
       },
       abort: () => {
         if (phase !== 'open') return;
         phase = 'aborted';
-        if (begun !== undefined) generations.release(group, begun);
-        this.#database.reclaimer.onObsolete();
+        if (begun !== undefined) this.#dropInstall(group, begun);
       },
     };
+  }
+
+  /** A generation that a record keeps becomes garbage only after that record is gone from the disk. */
+  #dropInstall(group: GroupId, generation: number): void {
+    const edit: Edit = { records: new Map(), effects: [() => this.#generations.release(group, generation)] };
+    this.#generations.endInstall(group, generation, edit);
+    const drop = (): void => this.#onCommitted(edit, () => undefined);
+    if (edit.records.size === 0) drop();
+    else this.#database.commits.add([...edit.records.values()], drop);
   }
 }
 

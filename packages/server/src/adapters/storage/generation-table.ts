@@ -1,6 +1,7 @@
 /**
  * Keeps track of the generations of the state tree (generations.ts), and of the records that describe them: one for
- * each group with its current and its latest generation, and one for each group that has shadows.
+ * each group with its current and its latest generation, one for each group that has shadows, and one with the
+ * generation of each unfinished install that outlasts a restart.
  *
  * State: those records as the submitted commits leave them, and `live` and the notes as the completed commits leave
  * them. Invariants: no generation is begun twice; a generation is live from before its first record is written until
@@ -34,6 +35,9 @@ type ShadowSet = ReadonlyMap<GroupId, number>;
 
 const GENERATION_FORMAT = 1;
 const SHADOWS_FORMAT = 1;
+const INSTALL_FORMAT = 1;
+/** The byte after the group in the key of a record. The record of the numbers has none. */
+const SUFFIX = { shadows: 0, install: 1 } as const;
 const FIRST_NUMBERS: Numbers = { current: 0, latest: 0 };
 const noShadows: ShadowSet = new Map();
 
@@ -41,6 +45,8 @@ export class GenerationTable {
   readonly live: Generations = new Map();
   /** Counts the generations that have become garbage. */
   obsoleted = 0;
+  /** The generations of the unfinished installs that outlast a restart. */
+  readonly installs = new Map<GroupId, number>();
   readonly #numbers = new Map<GroupId, Numbers>();
   readonly #shadows = new Map<GroupId, ShadowSet>();
   readonly #notes = new Map<GroupId, Uint8Array>();
@@ -54,6 +60,7 @@ export class GenerationTable {
       const reader = new Reader(key, 1);
       const group = reader.uint();
       if (reader.remaining === 0) this.#loadNumbers(group, value);
+      else if (reader.u8() === SUFFIX.install) this.#loadInstall(group, value);
       else this.#loadShadows(group, value);
     }
   }
@@ -71,8 +78,15 @@ export class GenerationTable {
     for (const [heir, generation] of shadows) this.#hold(heir, generation);
   }
 
+  #loadInstall(group: GroupId, record: Uint8Array): void {
+    const what = `the unfinished replica snapshot of group ${group}`;
+    const generation = readSealed(record, what, INSTALL_FORMAT, (reader) => reader.uint());
+    this.installs.set(group, generation);
+    this.#hold(group, generation);
+  }
+
   clear(): void {
-    for (const map of [this.live, this.#numbers, this.#shadows, this.#notes]) map.clear();
+    for (const map of [this.live, this.installs, this.#numbers, this.#shadows, this.#notes]) map.clear();
   }
 
   currentOf(group: GroupId): number {
@@ -99,6 +113,22 @@ export class GenerationTable {
     const { current, latest } = this.#numbersOf(group);
     const value = seal(GENERATION_FORMAT, (writer) => writer.uint(current).uint(latest));
     return { key: numbersKey(group), value };
+  }
+
+  /** Returns the record that keeps this generation of an install through a restart. */
+  keepInstall(group: GroupId, generation: number): StateRecord {
+    this.installs.set(group, generation);
+    return {
+      key: suffixedKey(group, SUFFIX.install),
+      value: seal(INSTALL_FORMAT, (writer) => writer.uint(generation)),
+    };
+  }
+
+  /** Removes the record of `keepInstall`, if it names this generation. */
+  endInstall(group: GroupId, generation: number, edit: Edit): void {
+    if (this.installs.get(group) !== generation) return;
+    this.installs.delete(group);
+    write(edit, { key: suffixedKey(group, SUFFIX.install), value: undefined });
   }
 
   /** Turns a pending generation into garbage. */
@@ -136,7 +166,7 @@ export class GenerationTable {
       this.#dropShadows(group, edit);
       for (const heir of heirs) this.makeCurrent(heir, shadows.get(heir) as number, edit);
     } else {
-      write(edit, { key: shadowsKey(group), value: encodeShadows(shadows, change.note) });
+      write(edit, { key: suffixedKey(group, SUFFIX.shadows), value: encodeShadows(shadows, change.note) });
       edit.effects.push(() => this.#notes.set(group, change.note));
     }
     return shadows;
@@ -146,7 +176,7 @@ export class GenerationTable {
     const shadows = this.#shadows.get(group);
     if (shadows === undefined) return;
     this.#shadows.delete(group);
-    write(edit, { key: shadowsKey(group), value: undefined });
+    write(edit, { key: suffixedKey(group, SUFFIX.shadows), value: undefined });
     edit.effects.push(() => {
       this.#notes.delete(group);
       for (const [heir, generation] of shadows) this.release(heir, generation);
@@ -176,8 +206,8 @@ function numbersKey(group: GroupId): Uint8Array {
 }
 
 /** The record lies beside the numbers, so that opening the state reads no further block, which might be damaged. */
-function shadowsKey(group: GroupId): Uint8Array {
-  return new Writer().raw(numbersKey(group)).u8(0).finish();
+function suffixedKey(group: GroupId, suffix: number): Uint8Array {
+  return new Writer().raw(numbersKey(group)).u8(suffix).finish();
 }
 
 function readNumbers(reader: Reader): Numbers {

@@ -19,10 +19,11 @@ import {
   writeLayout,
 } from '@kvorum/common';
 import { AUTHOR_BYTES_MAX, extended } from '@kvorum/common/internal';
+import type { StateRecord } from '../storage/storage-ports.ts';
 import type { GroupHeartbeat } from './heartbeat-protocol.ts';
 import { readGroupHeartbeats, writeGroupHeartbeats } from './heartbeat-protocol.ts';
 import type { CommitCount, PeerMessage, PeerMessageOf } from './peer-protocol.ts';
-import { INCARNATION_MAX } from './peer-protocol.ts';
+import { INCARNATION_MAX, SNAPSHOT_DIGEST_BYTES } from './peer-protocol.ts';
 import { readPinMessage, writePinMessage } from './pin-protocol.ts';
 import { readRedisReport, writeRedisReport } from './redis-report.ts';
 import { readTimeMessage, writeTimeMessage } from './time-protocol.ts';
@@ -75,6 +76,10 @@ const kinds = [
   'forward-within',
   'time',
   'split-report',
+  // These three need cluster version 8. The first has `kept`, and the second is a `snapshot-part` with `compared`.
+  'snapshot-request-kept',
+  'snapshot-differences',
+  'snapshot-inventory',
 ] as const;
 
 /** The longest key that a storage accepts. */
@@ -99,6 +104,11 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
   if (message.type === 'forward' && message.reader !== undefined) {
     writer.u8(kinds.indexOf('forward-for'));
     for (const hash of message.reader) writer.u32(hash);
+  } else if (message.type === 'snapshot-part' && message.compared !== undefined) {
+    writer.u8(kinds.indexOf('snapshot-differences')).uint(message.compared);
+  } else if (message.type === 'snapshot-request' && message.kept !== undefined) {
+    writer.u8(kinds.indexOf('snapshot-request-kept')).bytes(message.kept.proof);
+    writer.uint(message.bytes ?? 0);
   } else if (message.type === 'snapshot-request' && message.bytes !== undefined) {
     writer.u8(kinds.indexOf('snapshot-request-sized')).uint(message.bytes);
   } else if (principal === undefined) writer.u8(kinds.indexOf(isChanges ? 'snapshot-changes' : message.type));
@@ -202,12 +212,24 @@ export function writePeerMessage(writer: Writer, message: PeerMessage): void {
     case 'snapshot-part':
       writer.uint(message.group).uint(message.transfer).uint(message.part).uint(message.index);
       writer.bytes(message.proof).uint(message.checksum);
-      writer.list(message.records, (w, record) => w.bytes(record.key).bytes(record.value ?? new Uint8Array()));
+      writer.list(message.records, writeRecord);
+      return;
+    case 'snapshot-inventory':
+      writer.uint(message.group).uint(message.transfer).uint(message.number).bool(message.isLast);
+      writer.uint(message.checksum).list(message.digests, writeRecord);
       return;
     case 'snapshot-lost':
       writer.uint(message.group).uint(message.transfer);
       return;
   }
+}
+
+function writeRecord(writer: Writer, { key, value = new Uint8Array() }: StateRecord): void {
+  writer.bytes(key).bytes(value);
+}
+
+function readRecords(reader: Reader, valueBytesMax: number): StateRecord[] {
+  return reader.list(FRAME_BYTES_MAX, (r) => ({ key: r.bytes(RECORD_KEY_BYTES_MAX), value: r.bytes(valueBytesMax) }));
 }
 
 function readCommitCount(reader: Reader): CommitCount {
@@ -338,13 +360,32 @@ function readPeerMessage(reader: Reader, before: readonly GroupHeartbeat[]): Pee
       return { type, group: reader.uint(PARTITIONS_MAX), transfer: reader.uint() };
     case 'snapshot-part':
       return readSnapshotPart(reader);
-    case 'snapshot-changes': {
-      const part = readSnapshotPart(reader);
-      // A stored value is never empty, because it has a seal.
-      const records = part.records.map(({ key, value }) => ({ key, value: value?.length === 0 ? undefined : value }));
-      return { ...part, records, isChanges: true };
+    case 'snapshot-changes':
+      return { ...withDeletions(readSnapshotPart(reader)), isChanges: true };
+    case 'snapshot-differences':
+      return { compared: reader.uint(), ...withDeletions(readSnapshotPart(reader)) };
+    case 'snapshot-request-kept': {
+      const kept = { proof: reader.bytes(PROOF_BYTES_MAX) };
+      const bytes = reader.uint(FRAME_BYTES_MAX);
+      return { kept, ...(bytes > 0 && { bytes }), ...readSnapshotRequest(reader) };
     }
+    case 'snapshot-inventory':
+      return {
+        type,
+        group: reader.uint(PARTITIONS_MAX),
+        transfer: reader.uint(),
+        number: reader.uint(),
+        isLast: reader.bool(),
+        checksum: reader.uint(),
+        digests: readRecords(reader, SNAPSHOT_DIGEST_BYTES),
+      };
   }
+}
+
+/** A stored value is never empty, because it has a seal. */
+function withDeletions(part: PeerMessageOf<'snapshot-part'>): PeerMessageOf<'snapshot-part'> {
+  const records = part.records.map(({ key, value }) => ({ key, value: value?.length === 0 ? undefined : value }));
+  return { ...part, records };
 }
 
 function readSnapshotRequest(reader: Reader): PeerMessageOf<'snapshot-request'> {
@@ -367,10 +408,7 @@ function readSnapshotPart(reader: Reader): PeerMessageOf<'snapshot-part'> {
     index: reader.uint(),
     proof: reader.bytes(PROOF_BYTES_MAX),
     checksum: reader.uint(),
-    records: reader.list(FRAME_BYTES_MAX, (r) => ({
-      key: r.bytes(RECORD_KEY_BYTES_MAX),
-      value: r.bytes(FRAME_BYTES_MAX),
-    })),
+    records: readRecords(reader, FRAME_BYTES_MAX),
   };
 }
 

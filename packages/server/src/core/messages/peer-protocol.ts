@@ -10,7 +10,8 @@
  *   connection.
  * - A `snapshot-part` that covers only deleted keys holds a placeholder record, because an empty part ends the
  *   transfer. In `snapshot-changes`, an empty value deletes a record. `snapshot-request-sized` is a `snapshot-request`,
- *   preceded by the size that the part may have. The sender may choose a smaller size.
+ *   preceded by the size that the part may have. The sender may choose a smaller size. `snapshot-request-kept` adds
+ *   `kept` before that size, which may be 0. `snapshot-differences` is like `snapshot-changes`, preceded by `compared`.
  * - `spare` may name a removed node, which the layout tells apart.
  * - `disk-space` is sent while the sender can take less than 1 GiB. `memory` is sent every ten rounds, and when
  *   `isFull` changes. `clock-request` is sent at most every 10 s.
@@ -178,8 +179,16 @@ export type PeerMessage =
       readonly resume: SnapshotProgress | undefined;
       /** The size that the part may have, if that is more than one chunk. @internal */
       readonly bytes?: number;
+      /**
+       * The requester has kept records, and can list them. The sender then compares them with its own, unless it has
+       * the position of `resume` and this proof.
+       *
+       * @internal
+       */
+      readonly kept?: { readonly proof: Uint8Array };
     }
-  /** One part of a replica snapshot. An empty part is the last, unless `isChanges` is set. */
+  | ({ readonly type: 'snapshot-inventory'; readonly group: GroupId; readonly transfer: number } & SnapshotInventory)
+  /** One part of a replica snapshot. An empty part is the last, unless `isChanges` or `compared` is set. */
   | {
       readonly type: 'snapshot-part';
       readonly group: GroupId;
@@ -198,6 +207,12 @@ export type PeerMessage =
        * @internal
        */
       readonly isChanges?: true;
+      /**
+       * The records replace or delete those that the requester has listed, and this many of its lists are finished.
+       *
+       * @internal
+       */
+      readonly compared?: number;
     }
   /** The sender cannot serve this transfer, or no longer can. The requester must start a new one. */
   | { readonly type: 'snapshot-lost'; readonly group: GroupId; readonly transfer: number }
@@ -217,6 +232,17 @@ export interface SnapshotProgress {
   readonly index: number;
   readonly lastKey: Uint8Array;
 }
+
+/** One of the lists of the records that the requester of a replica snapshot has kept, counted from 0. */
+export interface SnapshotInventory {
+  readonly number: number;
+  readonly isLast: boolean;
+  readonly checksum: number;
+  /** The next keys in order, each with the digest of its value. */
+  readonly digests: readonly StateRecord[];
+}
+
+export const SNAPSHOT_DIGEST_BYTES = 8;
 
 /** The number of parts of a replica snapshot that are requested at a time. */
 export const SNAPSHOT_WINDOW = 4;

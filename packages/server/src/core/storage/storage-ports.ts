@@ -106,6 +106,10 @@ export interface StateInstall {
   add(records: readonly StateRecord[], done: () => void): void;
   finish(done: () => void): void;
   abort(): void;
+  /**
+   * A view of the records that were added. Without it, an interrupted replica snapshot usually starts over. @internal
+   */
+  snapshot?(range: KeyRange): StateSnapshot;
 }
 
 /** Loads stored data in the background for one reader, and holds it while that reader lives. @internal */
@@ -158,7 +162,10 @@ export interface AppliedStateStorage {
   readonly commonShare?: number;
   /** Whether work is running that frees disk space when it ends. @internal */
   readonly isCompacting?: boolean;
-  install(group: GroupId): StateInstall;
+  /** With `outlastsRestart`, the storage may keep the added records until the install is finished or aborted. */
+  install(group: GroupId, options?: { readonly outlastsRestart: boolean }): StateInstall;
+  /** The installs that were begun with `outlastsRestart`, and have not ended. A group has at most one. @internal */
+  unfinishedInstalls?(): ReadonlyMap<GroupId, StateInstall>;
   /** `done` is called once everything is on disk. Reads see the batch then, not before. */
   commit(mutations: readonly StateMutation[], done: () => void): void;
 }

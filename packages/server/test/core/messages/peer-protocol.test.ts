@@ -123,6 +123,23 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
       { requiredKeys: ['instance', 'address'] },
     ),
   }),
+  fc.record(
+    {
+      ...{ type: type('snapshot-request'), group, transfer: uint, part: uint, atLeast: uint },
+      kept: fc.record({ proof: bytes }),
+      bytes: fc.integer({ min: 1, max: 2 ** 21 }),
+    },
+    { requiredKeys: ['type', 'group', 'transfer', 'part', 'atLeast', 'kept'] },
+  ),
+  fc.record({
+    ...{ type: type('snapshot-inventory'), group, transfer: uint, number: uint, isLast: fc.boolean(), checksum: uint },
+    digests: fc.array(fc.record({ key: bytes, value: fc.uint8Array({ minLength: 8, maxLength: 8 }) })),
+  }),
+  fc.record({
+    ...{ type: type('snapshot-part'), group, transfer: uint, part: uint, checksum: uint, index: uint, proof: bytes },
+    compared: uint,
+    records: fc.array(fc.record({ key: bytes, value: fc.option(fc.uint8Array({ minLength: 1 }), { nil: undefined }) })),
+  }),
   fc.record({ type: type('snapshot-lost'), group, transfer: uint }),
   fc.record({
     ...{ type: type('snapshot-part'), group, transfer: uint, part: uint, checksum: uint, index: uint, proof: bytes },
@@ -159,7 +176,7 @@ describe('peer messages', () => {
       expect(decodePeerFrame(encode(sent))).toEqual(sent);
     });
     fc.assert(property, { seed: 20260101, numRuns: 400 });
-    expect(seen.size).toBe(34);
+    expect(seen.size).toBe(35);
   });
 
   it('decode the same given earlier group heartbeats, and reuse those that are unchanged', () => {

@@ -31,7 +31,7 @@ type Changes = typeof changes extends fc.Arbitrary<infer T> ? T : never;
 const event = fc.oneof(
   { weight: 10, arbitrary: fc.constantFrom('deliver' as const) },
   { weight: 3, arbitrary: changes },
-  { weight: 1, arbitrary: fc.constantFrom('restart' as const, 'miss a flush' as const, 'slow disk' as const) },
+  { weight: 2, arbitrary: fc.constantFrom('restart', 'restart the receiver', 'miss a flush', 'slow disk') },
 );
 
 const linesOf = (records: readonly StateRecord[]): string[] =>
@@ -76,15 +76,24 @@ class Transfer {
   installed: { index: number; proof: string; loaded: string[] } | undefined;
   readonly #settings;
   readonly #clock = new ManualClock();
-  readonly #receiver: SnapshotReceiver;
+  readonly #startReceiver: () => SnapshotReceiver;
+  #receiver: SnapshotReceiver;
   readonly #sender: SnapshotSender;
   #packets: PeerMessage[] = [];
   #incarnation = 1;
   #durableIndex = 0;
+  /** Whether the cluster version lets senders compare. */
+  readonly #compares: boolean;
   /** The size that every request names; 0 for none. */
   readonly #partBytes: number;
 
-  constructor(first: Changes, limits: { snapshotChunkBytes: number; flushBytesPerNode: number }, partBytes = 0) {
+  constructor(
+    first: Changes,
+    limits: { snapshotChunkBytes: number; flushBytesPerNode: number },
+    partBytes = 0,
+    compares = true,
+  ) {
+    this.#compares = compares;
     this.#partBytes = partBytes;
     this.#settings = settingsWith({ limits });
     this.received.commits.immediate = true;
@@ -113,12 +122,15 @@ class Transfer {
       othersOf: () => [2],
       incarnationOf: () => this.#incarnation,
       isAlive: () => true,
+      seesLeader: () => true,
+      resumesTransfers: () => this.#compares,
       onInstalled: () => undefined,
     };
     const metrics = new MetricsRegistry();
     this.#sender = new SnapshotSender(this.stored, host, this.#settings, metrics);
     const ports = { clock: this.#clock, stateStorage: this.received };
-    this.#receiver = new SnapshotReceiver(ports, host, 100, this.#settings, metrics);
+    this.#startReceiver = () => new SnapshotReceiver(ports, host, 100 * this.#incarnation, this.#settings, metrics);
+    this.#receiver = this.#startReceiver();
     this.flush(first);
     this.#receiver.fetch(GROUP, 2, 1);
   }
@@ -141,8 +153,17 @@ class Transfer {
     const message = this.#packets.shift();
     if (message === undefined) this.stored.load();
     else if (message.type === 'snapshot-request') this.#sender.onRequest(1, message);
+    else if (message.type === 'snapshot-inventory') this.#sender.onInventory(1, message);
     else if (message.type === 'snapshot-part') this.#receiver.onPart(2, message);
     this.#clock.advance(1000);
+  }
+
+  restartReceiver(): void {
+    this.#receiver.stop();
+    this.#packets = [];
+    this.#incarnation += 1;
+    this.#receiver = this.#startReceiver();
+    this.#receiver.fetch(GROUP, 2, 1);
   }
 
   restartSender(): void {
@@ -162,23 +183,32 @@ it('a transfer installs the state of one position, whatever is flushed or interr
   let followed = 0;
   const events = fc.array(event, { maxLength: 80, size: 'max' });
   const sizes = fc.constantFrom(0, 0, 600, 1100);
-  const property = fc.property(changes, limits, sizes, events, (first, limits, partBytes, events) => {
-    const transfer = new Transfer(first, limits, partBytes);
-    for (const each of [...events, ...Array<'deliver'>(1000).fill('deliver')]) {
-      if (transfer.installed !== undefined) break;
-      if (each === 'deliver') transfer.deliver();
-      else if (each === 'restart') transfer.restartSender();
-      else if (each === 'slow disk') transfer.stored.isSlow = true;
-      else if (each === 'miss a flush') transfer.flush([[0, false]], false);
-      else transfer.flush(each);
-    }
-    const { index = 0, proof, loaded } = transfer.installed ?? {};
-    const state = transfer.states[index] ?? [];
-    expect(proof).toBe(`proof of ${index}`);
-    expect(linesOf(transfer.received.dump(GROUP).filter((record) => !isInstalledRecord(record)))).toEqual(state);
-    expect(loaded).toEqual(state.filter((line) => line.startsWith(`${SIDE_RECORD},`)));
-    if (index > 3) followed += 1;
-  });
+  const compares = fc.constantFrom(true, true, false);
+  const property = fc.property(
+    changes,
+    limits,
+    sizes,
+    compares,
+    events,
+    (first, limits, partBytes, compares, events) => {
+      const transfer = new Transfer(first, limits, partBytes, compares);
+      for (const each of [...events, ...Array<'deliver'>(1000).fill('deliver')]) {
+        if (transfer.installed !== undefined) break;
+        if (each === 'deliver') transfer.deliver();
+        else if (each === 'restart') transfer.restartSender();
+        else if (each === 'restart the receiver') transfer.restartReceiver();
+        else if (each === 'slow disk') transfer.stored.isSlow = true;
+        else if (each === 'miss a flush') transfer.flush([[0, false]], false);
+        else transfer.flush(each);
+      }
+      const { index = 0, proof, loaded } = transfer.installed ?? {};
+      const state = transfer.states[index] ?? [];
+      expect(proof).toBe(`proof of ${index}`);
+      expect(linesOf(transfer.received.dump(GROUP).filter((record) => !isInstalledRecord(record)))).toEqual(state);
+      expect(loaded).toEqual(state.filter((line) => line.startsWith(`${SIDE_RECORD},`)));
+      if (index > 3) followed += 1;
+    },
+  );
   fc.assert(property, { seed: 1, numRuns: runsOf(600) });
   expect(followed).toBeGreaterThan(runsOf(100));
 });
@@ -203,6 +233,7 @@ it.each([
   (_, history, { flushBytes, writesMax, bytesMax }) => {
     expectMark('snapshot-followed-flush');
     const log = {
+      sharesPerGroupMax: 1,
       retainedEntriesMax: 2,
       retainedBytesMax: 1000,
       retainedForSnapshotBytesMax: 30_000,

@@ -30,7 +30,7 @@ const entries = fc.uniqueArray(
 );
 const interruption = fc.record({
   sender: fc.constantFrom('restarts', 'dies'),
-  /** Whether the group applies more entries meanwhile, so that the transfer must start over. */
+  /** Whether the group applies more entries meanwhile, so that the sender must compare or start over. */
   advances: fc.constantFrom(false, false, true),
 });
 const scenario = fc.record({
@@ -40,6 +40,8 @@ const scenario = fc.record({
   interruptions: fc.tuple(interruption, interruption),
   partsBetween: fc.integer({ min: 1, max: 4 }),
   reorders: fc.boolean(),
+  /** Whether the cluster version lets senders compare. */
+  compares: fc.boolean(),
 });
 type Scenario = typeof scenario extends fc.Arbitrary<infer T> ? T : never;
 
@@ -114,7 +116,7 @@ class Transfer {
     this.received.write(GROUP, OLD_STATE);
     const host = {
       send: (to: NodeId, message: PeerMessage) => {
-        if (message.type !== 'snapshot-request') return;
+        if (message.type === 'snapshot-retain') return;
         this.#asked = to;
         this.#packets.push({ from: RECEIVER, to, message });
       },
@@ -124,6 +126,8 @@ class Transfer {
       othersOf: () => SENDERS,
       incarnationOf: () => this.#incarnation,
       isAlive: (node: NodeId) => node !== this.#dead,
+      seesLeader: () => true,
+      resumesTransfers: () => given.compares,
       onInstalled: () => (this.isInstalled = true),
     };
     const ports = { clock: this.#clock, stateStorage: this.received };
@@ -181,6 +185,7 @@ class Transfer {
 
   #receive({ from, to, message }: Packet): void {
     if (message.type === 'snapshot-request') this.#senders.get(to)?.onRequest(from, message);
+    else if (message.type === 'snapshot-inventory') this.#senders.get(to)?.onInventory(from, message);
     else if (message.type === 'snapshot-part') this.#receiver.onPart(from, message);
     else if (message.type === 'snapshot-lost') this.#receiver.onLost(from, message);
     // Longer than the rate limit delays a whole window.

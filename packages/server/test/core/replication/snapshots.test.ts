@@ -37,10 +37,14 @@ class Side {
   incarnation = 1;
   suspects: NodeId[] = [];
   others: NodeId[] = [2];
+  seesLeader = false;
+  /** Whether the cluster version lets senders compare. */
+  compares = true;
   /** Whom it asked to keep the log, from where on. */
   readonly retained: [NodeId, number][] = [];
   readonly metrics = new MetricsRegistry();
-  readonly receiving: SnapshotReceiver;
+  receiving: SnapshotReceiver;
+  readonly restartReceiver: () => void;
   readonly sending: SnapshotSender;
   readonly host: SenderHost;
 
@@ -55,10 +59,16 @@ class Side {
       applied: () => (this.isMember ? this.#applied() : undefined),
       logState: () => undefined,
       isDelayed: () => false,
+      seesLeader: () => this.seesLeader,
+      resumesTransfers: () => this.compares,
       onInstalled: () => (this.installed += 1),
     };
     const ports = { clock: this.clock, stateStorage: this.storage };
     this.receiving = new SnapshotReceiver(ports, host, firstTransfer, defaultSettings, this.metrics);
+    this.restartReceiver = () => {
+      this.receiving.stop();
+      this.receiving = new SnapshotReceiver(ports, host, 2 * firstTransfer, defaultSettings, this.metrics);
+    };
     this.host = host;
     this.sending = new SnapshotSender(this.storage, host, defaultSettings, this.metrics);
   }
@@ -127,6 +137,7 @@ class Pair {
       const { to, message } = next;
       if (drop(message)) continue;
       if (message.type === 'snapshot-request') sideOf(to).sending.onRequest(1, message);
+      else if (message.type === 'snapshot-inventory') sideOf(to).sending.onInventory(1, message);
       else if (message.type === 'snapshot-part') {
         this.parts.push(message.records.length);
         this.receiver.receiving.onPart(from, message);
@@ -306,8 +317,9 @@ describe('a lost or repeated part', () => {
 
 describe('a transfer that is interrupted', () => {
   /** The first part has come, from node 3 if that is a member. */
-  function interrupted(others: NodeId[]): Pair {
+  function interrupted(others: NodeId[], compares = true): Pair {
     const pair = new Pair();
+    pair.receiver.compares = compares;
     pair.receiver.others = others;
     pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange((message) => message.type === 'snapshot-request' && message.part > 0);
@@ -374,8 +386,125 @@ describe('a transfer that is interrupted', () => {
     expectResumed(pair);
   });
 
-  it('discards its parts and restarts at a member that has a different log position', () => {
+  /** Node 2 moves to a later position, at which it has deleted k0 and added k00. It keeps k1, which was received. */
+  function advance({ sender }: Pair): void {
+    sender.durableIndex += 1;
+    sender.storage.write(GROUP, [
+      { key: b('k0'), value: undefined },
+      { key: b('k00'), value: sealed(b('new')) },
+    ]);
+  }
+
+  function expectCompared(pair: Pair): void {
+    pair.exchange();
+    // After the first part come the request for lists, the two differences, and the three records that were left.
+    expect(pair.parts.slice(0, 3)).toEqual([2, 0, 2]);
+    expect(pair.parts.slice(3).reduce((sum, count) => sum + count)).toBe(3);
+    expect(pair.received).toEqual(stateOf(pair.sender));
+    expect([pair.receiver.installed, pair.receiver.storage.aborted, pair.receiver.storage.openViews]).toEqual([
+      1, 0, 0,
+    ]);
+  }
+
+  it('gets only the differences from a member that has another log position', () => {
+    expectMark('snapshot-compared');
     const pair = interrupted([2, 3]);
+    advance(pair);
+    pair.receiver.suspects = [3];
+    pair.receiver.rounds(2);
+    expectCompared(pair);
+  });
+
+  it('compares with a member that has the same log position after a recovery', () => {
+    const pair = interrupted([2, 3]);
+    advance(pair);
+    pair.sender.durableIndex = pair.third.durableIndex;
+    pair.sender.proof = b('proof of the recovery');
+    pair.receiver.suspects = [3];
+    pair.receiver.rounds(2);
+    expectCompared(pair);
+  });
+
+  it('keeps its records for as long as the receiver is cut off', () => {
+    const pair = interrupted([2]);
+    pair.receiver.suspects = [2];
+    pair.receiver.rounds(1000);
+    pair.exchange(() => true);
+    advance(pair);
+    pair.receiver.suspects = [];
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
+    expectCompared(pair);
+  });
+
+  it('keeps its records through a restart of the receiver', () => {
+    expectMark('snapshot-kept-through-restart');
+    const pair = interrupted([2]);
+    pair.receiver.restartReceiver();
+    advance(pair);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
+    expectCompared(pair);
+  });
+
+  it.each([
+    ['has a leader that offers no snapshot', { seesLeader: true }, 51],
+    ['is no longer hosted', { isMember: false }, 1],
+  ])('drops the records that it has kept once the group %s', (_, change, rounds) => {
+    const { receiver } = interrupted([2]);
+    receiver.restartReceiver();
+    Object.assign(receiver, change);
+    receiver.rounds(rounds - 1);
+    expect(receiver.receiving.hasUnfinished).toBe(true);
+    receiver.rounds(1);
+    expect([receiver.receiving.hasUnfinished, receiver.storage.unfinishedInstalls().size]).toEqual([false, 0]);
+  });
+
+  it.each(['lost', 'corrupt'])('repeats a list of its records that was %s', (fault) => {
+    const pair = interrupted([2]);
+    pair.receiver.restartReceiver();
+    advance(pair);
+    pair.receiver.receiving.fetch(GROUP, 2, 10);
+    pair.exchange((message) => {
+      if (message.type !== 'snapshot-inventory') return false;
+      if (fault === 'corrupt') pair.sender.sending.onInventory(1, { ...message, digests: message.digests.slice(1) });
+      return true;
+    });
+    pair.receiver.rounds(5);
+    // The sender still knows the requests, and would answer their repetitions too.
+    expect(pair.receiver.sent.splice(1).map(({ message }) => message.type)).toEqual(Array(4).fill('snapshot-request'));
+    expectCompared(pair);
+  });
+
+  it('starts over if the records that it has kept are damaged', () => {
+    const pair = interrupted([2]);
+    const { receiver } = pair;
+    const found: Error[] = [];
+    Object.assign(receiver.host, { scrub: { onDamage: (error: Error) => found.push(error) } });
+    const install = receiver.storage.unfinishedInstalls().get(GROUP);
+    const snapshot = (): never => {
+      throw new CorruptRecord('a block is corrupt');
+    };
+    Object.assign(receiver.storage, { unfinishedInstalls: () => new Map([[GROUP, { ...install, snapshot }]]) });
+    receiver.restartReceiver();
+    for (let offer = 0; offer < 2; offer += 1) {
+      receiver.receiving.fetch(GROUP, 2, 10);
+      pair.exchange();
+    }
+    expect([found.length, receiver.storage.aborted, pair.received]).toEqual([1, 1, stateOf(pair.sender)]);
+  });
+
+  it('fetches the differences before it installs a state that the logs no longer reach', () => {
+    expectMark('snapshot-outrun-by-log');
+    const pair = interrupted([2]);
+    advance(pair);
+    pair.receiver.receiving.fetch(GROUP, 2, pair.sender.durableIndex);
+    pair.receiver.rounds(5);
+    pair.exchange();
+    expect(pair.parts.filter((count) => count > 0)).toEqual([2, 2, 1, 2]);
+    expect([pair.receiver.installed, pair.received]).toEqual([1, stateOf(pair.sender)]);
+  });
+
+  it('starts over at a member that has another log position, before cluster version 8', () => {
+    const pair = interrupted([2, 3], false);
     pair.sender.durableIndex += 1;
     pair.sender.storage.write(GROUP, [{ key: b('k0'), value: undefined }]);
     pair.receiver.suspects = [3];
@@ -400,9 +529,9 @@ describe('a transfer that is interrupted', () => {
     expect(receiver.receiving.fetch(GROUP + 1, 4, 10)).toBe(true);
   });
 
-  it('is abandoned, keeping the old state, if no more parts arrive', () => {
-    expectMark('snapshot-given-up');
-    const pair = interrupted([2]);
+  it.each([true, false])('ends, keeping the old state, if no more parts arrive (compares: %s)', (compares) => {
+    if (!compares) expectMark('snapshot-given-up');
+    const pair = interrupted([2], compares);
     pair.receiver.rounds(2 * 51);
     expect(pair.receiver.receiving.isFetching).toBe(false);
     expect(pair.received).toEqual(old);

@@ -5,8 +5,9 @@ import { describe, expect, it } from 'vitest';
 import { limitsWithin, MEMORY_BYTES_MIN } from '../../../src/config/memory-shares.ts';
 import { transferRate } from '../../../src/config/values.ts';
 import type { PeerMessage } from '../../../src/core/index.ts';
+import { recordBytes } from '../../../src/core/replication/transfer/parts.ts';
 import { SnapshotReceiver } from '../../../src/core/replication/transfer/snapshot-receiver.ts';
-import { recordBytes, SnapshotSender } from '../../../src/core/replication/transfer/snapshot-sender.ts';
+import { SnapshotSender } from '../../../src/core/replication/transfer/snapshot-sender.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -81,6 +82,7 @@ function copy({
     othersOf: () => [2],
     incarnationOf: () => 1,
     isAlive: () => true,
+    resumesTransfers: () => true,
     onInstalled: () => (tookMs = clock.monotonicMs() - startMs),
   };
   const metrics = new MetricsRegistry();

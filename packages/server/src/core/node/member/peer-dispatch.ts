@@ -163,6 +163,9 @@ export class PeerDispatcher {
       case 'snapshot-request':
         sender.onRequest(from, message);
         return;
+      case 'snapshot-inventory':
+        sender.onInventory(from, message);
+        return;
       case 'snapshot-retain':
         sender.onRetain(from, message);
         return;

@@ -1,39 +1,39 @@
 /**
  * Fetches a replica snapshot: a group's applied state, for a replica that cannot catch up from the log. The receiver
  * pulls a window of parts, so it simply requests a lost part again. It prefers followers, because the leader has
- * clients to serve. If a sender fails, the next member resumes after the last key if its state has the same log
- * position, and otherwise starts over. Parts with changes raise the position (snapshot-source.ts).
+ * clients to serve. Parts with changes raise the position (snapshot-source.ts).
  *
- * The records are stored under a new _generation_, and one record switches generations once the last part is on disk. A
- * transfer starts over if the receiver restarts. It also starts over if the sender fails after the keys, during the
- * history: previous values that were written ahead of a flush make two states of one position differ there.
+ * The records are stored under a new _generation_, and one record switches generations once the last part is on disk.
+ * Until then they outlast failed senders, time without a sender (suspended-fetches.ts) and restarts. The next sender
+ * goes on after the last key if its state has the same log position, and otherwise first sends what differs
+ * (comparison.ts). Before cluster version 8 a sender cannot compare, so the transfer starts over instead.
  *
  * The receiver has one write in progress, and the parts that arrive meanwhile share the next. Each side keeps the parts
  * in flight within a quarter of `peerBacklogBytesMax`, unless single chunks exceed that.
  *
- * State: the fetches in flight, at most one per group, their pace, and the size of each sender's parts. Invariants: an
- * installed state belongs to one log position; the old state stays in force until the last part has been checked and
- * is durable.
+ * State: the fetches in flight or suspended, at most one per group, their pace, and the size of each sender's parts.
+ * Invariants: an installed state belongs to one log position; the old state stays in force until the last part has been
+ * checked and is durable.
  */
 import type { Clock, Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
-import { copyBytes, METADATA_GROUP } from '@kvorum/common';
 import { mark } from '../../support/marks.ts';
-import type { PeerMessageOf, SnapshotProgress } from '../../messages/peer-protocol.ts';
+import type { PeerMessageOf } from '../../messages/peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../../messages/peer-protocol.ts';
 import { installedRecord } from '../../state/group-state.ts';
-import { precedesParts } from '../../state/history/previous-records.ts';
-import { isReadOnDemand } from '../../state/side-records.ts';
 import { compareKey } from '../../storage/key-order.ts';
-import type { AppliedStateStorage, StateInstall } from '../../storage/storage-ports.ts';
+import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
 import { areStorable } from '../inputs/peer-input.ts';
+import type { InventoryHost } from './inventory.ts';
+import { Inventory } from './inventory.ts';
 import { PartSizer, writeBytesWithin } from './part-sizer.ts';
+import type { Part } from './parts.ts';
+import { checksumAfter, copiedBytesOf, isLast } from './parts.ts';
+import { ReceivedState } from './received-state.ts';
 import type { SenderHost } from './snapshot-sender.ts';
-import { checksumAfter, recordBytes } from './snapshot-sender.ts';
 import { memoryOf } from './snapshot-source.ts';
+import type { SuspendedHost } from './suspended-fetches.ts';
+import { SuspendedFetches } from './suspended-fetches.ts';
 import { TransferPace } from './transfer-pace.ts';
-import { TrialRecords } from './trial-records.ts';
-
-type Part = PeerMessageOf<'snapshot-part'>;
 
 export interface ReceiverHost extends SenderHost {
   /** The other nodes that host the group, its members first. */
@@ -41,6 +41,9 @@ export interface ReceiverHost extends SenderHost {
   /** The peer's latest reported incarnation. */
   incarnationOf(node: NodeId): number;
   isAlive(node: NodeId): boolean;
+  seesLeader(group: GroupId): boolean;
+  /** Whether the cluster version lets senders compare, and lets an unfinished install outlast a restart. */
+  resumesTransfers(): boolean;
   /** Called once the fetched state has replaced the group's stored state. */
   onInstalled(group: GroupId): void;
 }
@@ -59,18 +62,8 @@ interface Fetch {
   offered: number;
   /** The senders that have failed since the last part arrived. */
   failed: readonly NodeId[];
-  install: StateInstall;
-  /** What `install` has received; undefined before the first records. */
-  progress: SnapshotProgress | undefined;
-  /**
-   * The last part had changes, and more may be due before that position is reached. No other transfer can resume from
-   * here.
-   */
-  isAmidChanges: boolean;
-  /** The received records that a replica reads when it opens: all but the users' keys and their timers. */
-  loaded: TrialRecords;
+  received: ReceivedState;
   transfer: Transfer;
-  receivedBytes: number;
   /** Whether a part is being written, or the rate limit delays the next one. */
   isWriting: boolean;
   /**
@@ -96,6 +89,8 @@ interface Transfer {
   /** When each outstanding part was first requested, and in what size. */
   readonly requests: Map<number, { readonly atMs: number; readonly bytes: number }>;
   readonly sizer: PartSizer;
+  /** Undefined unless the sender has begun with a comparison. */
+  inventory?: Inventory;
   idleRounds: number;
   /** The rounds that have passed in the current pause. */
   pausedRounds: number;
@@ -103,16 +98,6 @@ interface Transfer {
 
 /** The heartbeat rounds for which a demand for a snapshot lasts. A replica repeats it once per round trip. */
 const DEMAND_ROUNDS = 10;
-
-const isLast = ({ records, isChanges }: Part): boolean => records.length === 0 && isChanges !== true;
-
-/**
- * The point from which another transfer can resume, if any. Previous values may be written ahead of a flush, so two
- * states of one position are equal only before them.
- */
-function resumePointOf({ progress, isAmidChanges }: Fetch): SnapshotProgress | undefined {
-  return progress !== undefined && !isAmidChanges && precedesParts(progress.lastKey) ? progress : undefined;
-}
 
 /** The records of consecutive parts in key order. Of those with one key, the latest counts. */
 function mergedRecords(parts: readonly Part[]): Part['records'] {
@@ -123,10 +108,8 @@ function mergedRecords(parts: readonly Part[]): Part['records'] {
   });
 }
 
-function requestOf(fetch: Fetch, part: number): PeerMessageOf<'snapshot-request'> {
-  const { group, atLeast, transfer } = fetch;
-  const resume = part === 0 ? resumePointOf(fetch) : undefined;
-  return { type: 'snapshot-request', group, transfer: transfer.number, atLeast, part, resume };
+function requestOf({ group, atLeast, transfer }: Fetch, part: number): PeerMessageOf<'snapshot-request'> {
+  return { type: 'snapshot-request', group, transfer: transfer.number, atLeast, part, resume: undefined };
 }
 
 export class SnapshotReceiver {
@@ -134,6 +117,7 @@ export class SnapshotReceiver {
   readonly #host: ReceiverHost;
   readonly #settings: Settings;
   readonly #fetches = new Map<GroupId, Fetch>();
+  readonly #suspended: SuspendedFetches;
   /** The groups that wait for another fetch to end, with the rounds until their demand lapses. */
   readonly #demands = new Map<GroupId, number>();
   readonly #receivedBytes: Counter;
@@ -154,10 +138,25 @@ export class SnapshotReceiver {
     this.#receivedBytes = metrics.counter('snapshot_bytes_total', { direction: 'received' });
     this.#installed = metrics.counter('snapshot_transfers_total', { result: 'installed' });
     this.#givenUp = metrics.counter('snapshot_transfers_total', { result: 'given-up' });
+    const suspendedHost: SuspendedHost = {
+      isHosted: (group) => host.applied(group) !== undefined,
+      seemsUnneeded: (group) => host.seesLeader(group) && !this.#demands.has(group),
+      discard: (received) => this.#discard(received),
+    };
+    this.#suspended = new SuspendedFetches(suspendedHost, settings.timings.snapshotIdleRoundsMax);
+    for (const [group, install] of ports.stateStorage.unfinishedInstalls?.() ?? []) {
+      mark('snapshot-kept-through-restart');
+      this.#suspended.add(new ReceivedState(group, install, { isEmpty: false }));
+    }
   }
 
   get isFetching(): boolean {
     return this.#fetches.size > 0;
+  }
+
+  /** Whether the storage holds records of a snapshot that is being fetched, or whose fetch is suspended. */
+  get hasUnfinished(): boolean {
+    return this.isFetching || !this.#suspended.isEmpty;
   }
 
   /** Whether the group's snapshot is being fetched, or waits for another fetch. */
@@ -167,7 +166,7 @@ export class SnapshotReceiver {
 
   /** The size of the snapshot so far; undefined unless one is being received. */
   receivedBytesOf(group: GroupId): number | undefined {
-    return this.#fetches.get(group)?.receivedBytes;
+    return this.#fetches.get(group)?.received.bytes;
   }
 
   /**
@@ -185,18 +184,27 @@ export class SnapshotReceiver {
       const stuck = [...this.#fetches.values()].find((fetch) => this.#isCutOff(fetch));
       this.#demands.set(group, DEMAND_ROUNDS);
       if (stuck === undefined) return false;
-      this.#giveUp(stuck);
+      this.#suspend(stuck);
     }
     this.#demands.delete(group);
     const wanted = { group, atLeast, offeredBy, offered: atLeast, failed: [] };
     const transfer = this.#transferFrom(this.#senderFor(wanted) ?? offeredBy);
-    const install = this.#ports.stateStorage.install(group);
-    const received = { progress: undefined, isAmidChanges: false, loaded: new TrialRecords() };
-    const fetch = { ...wanted, ...received, install, receivedBytes: 0, transfer, isWriting: false };
+    const received = this.#suspended.take(group) ?? this.#nothingReceived(group);
+    const fetch = { ...wanted, received, transfer, isWriting: false };
     this.#fetches.set(group, fetch);
     this.#retainLogs(fetch);
     this.#ask(fetch);
     return true;
+  }
+
+  #nothingReceived(group: GroupId): ReceivedState {
+    const install = this.#ports.stateStorage.install(group, { outlastsRestart: this.#host.resumesTransfers() });
+    return new ReceivedState(group, install, { isEmpty: true });
+  }
+
+  /** Whether the fetch has records with which a sender could compare its own. */
+  #canCompare({ received }: Fetch): boolean {
+    return !received.isEmpty && received.install.snapshot !== undefined && this.#host.resumesTransfers();
   }
 
   /** Chooses a live member that has not failed, preferably not the leader. Undefined if none is left. */
@@ -223,8 +231,8 @@ export class SnapshotReceiver {
     };
   }
 
-  #retainLogs({ group, progress, atLeast }: Fetch): void {
-    const index = progress?.index ?? atLeast;
+  #retainLogs({ group, received, atLeast }: Fetch): void {
+    const index = received.position?.index ?? atLeast;
     for (const member of this.#host.othersOf(group)) this.#host.send(member, { type: 'snapshot-retain', group, index });
   }
 
@@ -237,9 +245,16 @@ export class SnapshotReceiver {
     for (let part = transfer.asked; part < end; part += 1) {
       if (transfer.waiting.has(part)) continue;
       if (!transfer.requests.has(part)) transfer.requests.set(part, { atMs: this.#ports.clock.monotonicMs(), bytes });
-      this.#host.send(transfer.from, { ...requestOf(fetch, part), ...size });
+      this.#host.send(transfer.from, { ...requestOf(fetch, part), ...size, ...(part === 0 && this.#offer(fetch)) });
     }
     transfer.asked = Math.max(transfer.asked, end);
+  }
+
+  /** What the first request says about the records of earlier transfers. */
+  #offer(fetch: Fetch): Pick<PeerMessageOf<'snapshot-request'>, 'resume' | 'kept'> {
+    const { resumePoint, position } = fetch.received;
+    const kept = { proof: position?.proof ?? new Uint8Array() };
+    return { resume: resumePoint, ...(this.#canCompare(fetch) && { kept }) };
   }
 
   /**
@@ -283,7 +298,7 @@ export class SnapshotReceiver {
     const part = transfer.waiting.get(transfer.part);
     if (part === undefined || fetch.isWriting) return;
     transfer.waiting.delete(part.part);
-    if (part.part === 0) this.#resumeAt(fetch, part.index);
+    if (part.part === 0) this.#resumeAt(fetch, part);
     if (!this.#isValid(fetch, part)) {
       this.#askAnother(fetch);
       return;
@@ -292,6 +307,12 @@ export class SnapshotReceiver {
     transfer.idleRounds = 0;
     transfer.pausedRounds = 0;
     fetch.failed = [];
+    if (isLast(part) && fetch.offered > part.index && this.#canCompare(fetch)) {
+      // The logs no longer reach back to this state, so its replica would need a whole new snapshot.
+      mark('snapshot-outrun-by-log');
+      this.#askAnother(fetch);
+      return;
+    }
     fetch.isWriting = true;
     if (isLast(part)) {
       this.#finish(fetch, part);
@@ -302,6 +323,8 @@ export class SnapshotReceiver {
     // first.
     if (part.part > 0) this.#ask(fetch);
     this.#write(fetch, parts);
+    const compared = parts.findLast((each) => each.compared !== undefined)?.compared;
+    if (compared !== undefined) transfer.inventory?.onCompared(compared);
   }
 
   /** Also takes the parts that wait behind the first and fit into its write, so that one sync serves them all. */
@@ -323,18 +346,13 @@ export class SnapshotReceiver {
   #advance(fetch: Fetch, part: Part): void {
     fetch.transfer.part += 1;
     fetch.transfer.checksum = part.checksum;
-    fetch.isAmidChanges = part.isChanges === true;
-    const lastKey = fetch.progress?.lastKey ?? new Uint8Array();
-    const last = part.records.at(-1)?.key;
-    // A sender that resumes sends the changes up to this key only, so it must be the highest one that was written.
-    const isHighest = last !== undefined && compareKey(last, lastKey) > 0;
-    fetch.progress = { index: part.index, lastKey: isHighest ? copyBytes(last) : lastKey };
+    fetch.received.onPart(part);
   }
 
   /** Whether the part is intact, and continues what was received. */
   #isValid(fetch: Fetch, part: Part): boolean {
     const isChanges = part.isChanges === true;
-    const index = fetch.progress?.index ?? part.index;
+    const index = fetch.received.position?.index ?? part.index;
     const isOfPosition = part.index >= fetch.atLeast && (isChanges ? part.index >= index : part.index === index);
     return isOfPosition && this.#isIntact(fetch.transfer, part);
   }
@@ -348,26 +366,36 @@ export class SnapshotReceiver {
     return areStorable(records, (record) => record.value && applied?.checkSnapshotRecord(record));
   }
 
-  /** Keeps the records of an earlier sender if this one has the same position, and discards them otherwise. */
-  #resumeAt(fetch: Fetch, index: number): void {
-    if (fetch.progress === undefined || resumePointOf(fetch)?.index === index) return;
-    this.#discard(fetch);
-    fetch.install = this.#ports.stateStorage.install(fetch.group);
-    fetch.progress = undefined;
-    fetch.isAmidChanges = false;
-    fetch.loaded = new TrialRecords();
-    fetch.receivedBytes = 0;
+  /** Keeps the records of earlier transfers if the sender's first part builds on them, and discards them otherwise. */
+  #resumeAt(fetch: Fetch, first: Part): void {
+    const { group, received } = fetch;
+    if (first.compared !== undefined && this.#canCompare(fetch)) this.#beginComparison(fetch);
+    else if (!received.isEmpty && received.resumePoint?.index !== first.index) {
+      this.#discard(received);
+      fetch.received = this.#nothingReceived(group);
+    }
+  }
+
+  #beginComparison(fetch: Fetch): void {
+    mark('snapshot-compared');
+    const { group, received, transfer } = fetch;
+    const host: InventoryHost = {
+      send: (list) =>
+        this.#host.send(transfer.from, { type: 'snapshot-inventory', group, transfer: transfer.number, ...list }),
+      onDamage: (error) => {
+        this.#giveUp(fetch);
+        if (this.#host.scrub === undefined) throw error;
+        this.#host.scrub.onDamage(error);
+      },
+    };
+    received.unload();
+    transfer.inventory = new Inventory(this.#ports.stateStorage, received, host, this.#settings.limits);
   }
 
   #write(fetch: Fetch, parts: readonly Part[]): void {
     const { clock } = this.#ports;
-    const records = mergedRecords(parts);
-    // Changes take the place of log entries, so they count neither as copied bytes nor against the rate limit.
-    const bytes = parts.reduce((sum, part) => sum + (part.isChanges === true ? 0 : recordBytes(part.records)), 0);
+    const bytes = parts.reduce((sum, part) => sum + copiedBytesOf(part), 0);
     this.#receivedBytes.add(bytes);
-    fetch.receivedBytes += bytes;
-    for (const record of records)
-      if (!isReadOnDemand(record) || fetch.group === METADATA_GROUP) fetch.loaded.write(record);
     const startMs = clock.monotonicMs();
     const goOn = (): void => {
       if (this.#fetches.get(fetch.group) !== fetch) return;
@@ -376,7 +404,7 @@ export class SnapshotReceiver {
       this.#ask(fetch);
       this.#takeNext(fetch);
     };
-    fetch.install.add(records, () => {
+    fetch.received.install.add(mergedRecords(parts), () => {
       const pauseMs = this.#pace.pauseAfter(bytes, startMs, clock.monotonicMs());
       const isEnding = [...fetch.transfer.waiting.values()].some(isLast);
       const cancel = clock.setTimer(isEnding ? 0 : pauseMs, goOn);
@@ -388,8 +416,8 @@ export class SnapshotReceiver {
   }
 
   #finish(fetch: Fetch, { index, proof }: Part): void {
-    const { group, atLeast, install } = fetch;
-    const loaded = fetch.loaded.inOrder();
+    const { group, atLeast } = fetch;
+    const { install, loaded } = fetch.received;
     const canInstall = this.#host.logState(group)?.canInstall(index, proof, loaded) ?? true;
     if (!canInstall || this.#host.applied(group)?.beginReplacement(atLeast, proof) !== true) {
       mark('snapshot-cancelled');
@@ -418,9 +446,10 @@ export class SnapshotReceiver {
     if (fetch.transfer.part === 0) fetch.failed = [...fetch.failed, fetch.transfer.from];
     const from = this.#senderFor(fetch);
     if (from === undefined) {
-      this.#giveUp(fetch);
+      this.#suspend(fetch);
       return;
     }
+    fetch.transfer.inventory?.close();
     fetch.atLeast = fetch.offered;
     fetch.transfer = this.#transferFrom(from);
     this.#ask(fetch);
@@ -431,6 +460,7 @@ export class SnapshotReceiver {
     for (const [group, rounds] of this.#demands)
       if (rounds > 1) this.#demands.set(group, rounds - 1);
       else this.#demands.delete(group);
+    this.#suspended.onHeartbeatRound();
     if (this.#sizers.size > 0 && !this.isFetching && this.#demands.size === 0) this.#sizers.clear();
     for (const fetch of this.#fetches.values()) {
       this.#retainLogs(fetch);
@@ -446,6 +476,7 @@ export class SnapshotReceiver {
         this.#askAnother(fetch);
       } else if (transfer.idleRounds % snapshotRepeatRounds === 0) {
         transfer.asked = transfer.part;
+        transfer.inventory?.repeat();
         this.#ask(fetch);
       }
     }
@@ -467,13 +498,24 @@ export class SnapshotReceiver {
     return !isWriting && transfer.idleRounds > 1 && !this.#host.isAlive(transfer.from);
   }
 
-  /** Abandons the fetch. If the state is still needed, the leader offers it again. */
-  #giveUp(fetch: Fetch): void {
-    this.#discard(fetch);
-    this.#fetches.delete(fetch.group);
+  /** Ends the fetch for lack of a sender. If the state is still needed, the leader offers it again. */
+  #suspend(fetch: Fetch): void {
+    if (!this.#canCompare(fetch)) return this.#giveUp(fetch);
+    this.#end(fetch);
+    this.#suspended.add(fetch.received);
   }
 
-  #discard({ install }: Fetch): void {
+  #giveUp(fetch: Fetch): void {
+    this.#end(fetch);
+    this.#discard(fetch.received);
+  }
+
+  #end({ group, transfer }: Fetch): void {
+    transfer.inventory?.close();
+    this.#fetches.delete(group);
+  }
+
+  #discard({ install }: ReceivedState): void {
     mark('snapshot-given-up');
     this.#givenUp.add(1);
     install.abort();
@@ -481,11 +523,16 @@ export class SnapshotReceiver {
 
   /** Aborts the fetch of a group whose replica was closed. */
   forget(group: GroupId): void {
-    this.#fetches.get(group)?.install.abort();
-    this.#fetches.delete(group);
+    const fetch = this.#fetches.get(group);
+    if (fetch !== undefined) this.#end(fetch);
+    (fetch?.received ?? this.#suspended.take(group))?.install.abort();
   }
 
   stop(): void {
-    for (const group of this.#fetches.keys()) this.forget(group);
+    this.#suspended.clear();
+    for (const fetch of this.#fetches.values()) {
+      this.#end(fetch);
+      if (!this.#canCompare(fetch)) fetch.received.install.abort();
+    }
   }
 }

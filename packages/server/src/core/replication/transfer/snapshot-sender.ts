@@ -11,7 +11,7 @@
  * `flushBytesPerNode`.
  */
 import type { Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
-import { crc32, fnv1a, nodeName } from '@kvorum/common';
+import { equalBytes, nodeName } from '@kvorum/common';
 import { mark } from '../../support/marks.ts';
 import type { PeerMessage, PeerMessageOf } from '../../messages/peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../../messages/peer-protocol.ts';
@@ -22,11 +22,12 @@ import type { AppliedStateStorage, StateMutation, StateRecord } from '../../stor
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { LogState } from '../applied-view.ts';
 import type { AppliedState } from '../replication-protocol.ts';
+import { Comparison } from './comparison.ts';
 import { partBytesWithin } from './part-sizer.ts';
+import type { Part } from './parts.ts';
+import { checksumAfter, copiedBytesOf, isLast } from './parts.ts';
 import type { Position } from './snapshot-source.ts';
 import { SnapshotSource } from './snapshot-source.ts';
-
-type Part = PeerMessageOf<'snapshot-part'>;
 
 export interface SenderHost {
   /** Without it, damage that a transfer meets stops the node. */
@@ -46,6 +47,8 @@ interface Sending {
   readonly applied: AppliedState;
   readonly source: SnapshotSource;
   readonly prefetcher: Prefetcher;
+  /** Undefined unless the transfer began on top of records that the receiver had kept. */
+  readonly comparison: Comparison | undefined;
   /** The parts that were requested and are not read yet, with their sizes. A size of 0 stands for one chunk. */
   readonly wanted: Map<number, number>;
   /** The most recent parts, kept in case they are requested again. */
@@ -109,6 +112,13 @@ export class SnapshotSender {
     this.#sendWanted(sending);
   }
 
+  onInventory(from: NodeId, list: PeerMessageOf<'snapshot-inventory'>): void {
+    const sending = this.#sending.get(`${from}/${list.group}`);
+    if (sending?.transfer !== list.transfer) return;
+    sending.comparison?.add(list);
+    this.#sendWanted(sending);
+  }
+
   /** A flush is on disk, and the group's replica has not been told yet. The group's transfers follow it. */
   onFlushed({ group, records }: StateMutation): void {
     const all = [...this.#sending.values()];
@@ -136,9 +146,9 @@ export class SnapshotSender {
     }
   }
 
-  /** Sends the requested parts in order, up to the first that must wait for the disk. */
+  /** Sends the requested parts in order, up to the first that must wait for the disk or for the receiver's list. */
   #sendParts(sending: Sending): void {
-    const { to, group, wanted, source, prefetcher } = sending;
+    const { to, group, wanted, source, prefetcher, comparison } = sending;
     if (this.#sending.get(`${to}/${group}`) !== sending) return;
     for (const [part, bytes] of [...wanted].sort(([a], [b]) => a - b)) {
       const bytesMax = Math.min(bytes, partBytesWithin(this.#settings.limits, this.#sending.size));
@@ -148,13 +158,19 @@ export class SnapshotSender {
           this.#addPart(sending, { ...changes, isChanges: true });
           continue;
         }
+        if (comparison?.isOver === false) {
+          const differences = comparison.takeDifferences(Math.max(bytesMax, this.#settings.limits.snapshotChunkBytes));
+          if (differences === undefined) return;
+          this.#addDifferences(sending, differences, comparison.compared);
+          continue;
+        }
         while (source.needsChunk(bytesMax)) if (prefetcher.read(() => source.readChunk()) === undefined) return;
         this.#addRecords(sending, source.takeRecords(bytesMax));
       }
       wanted.delete(part);
       const answer = sending.parts.find((each) => each.part === part);
       if (answer === undefined) continue;
-      if (answer.isChanges !== true) this.#sentBytes.add(recordBytes(answer.records));
+      this.#sentBytes.add(copiedBytesOf(answer));
       this.#host.send(to, answer);
     }
   }
@@ -162,7 +178,7 @@ export class SnapshotSender {
   /** Opens a transfer. Returns undefined if this node cannot serve it. */
   #open(
     to: NodeId,
-    { group, transfer, part, atLeast, resume }: PeerMessageOf<'snapshot-request'>,
+    { group, transfer, part, atLeast, resume, kept }: PeerMessageOf<'snapshot-request'>,
   ): Sending | undefined {
     const applied = this.#host.applied(group);
     // A later part belongs to a transfer that was lost in a restart or has timed out.
@@ -170,12 +186,17 @@ export class SnapshotSender {
     const index = applied.storedIndex();
     if (index < atLeast || applied.isStoredOutdated === true) return undefined;
     this.#end((sending) => sending.to === to && (sending.group === group || isRead(sending)));
-    // The receiver offers to resume only where all members have the same records at one position.
-    const start = resume?.index === index ? Uint8Array.of(...resume.lastKey, 0) : new Uint8Array();
+    // The receiver offers to resume only where all members have the same records at one position. A recovery may give a
+    // position other entries, and then changes the proof.
+    const isInStep = resume?.index === index && (kept === undefined || equalBytes(kept.proof, applied.snapshotProof()));
+    const start = isInStep ? Uint8Array.of(...resume.lastKey, 0) : new Uint8Array();
     const source = new SnapshotSource(this.#storage, group, applied, start, this.#settings.limits.snapshotChunkBytes);
     const prefetcher = new Prefetcher(this.#storage, () => this.#sendWanted(sending), true);
-    const wanted = new Map<number, number>();
-    const sending: Sending = { to, group, transfer, applied, source, prefetcher, wanted, parts: [], idleRounds: 0 };
+    const comparison = kept === undefined || isInStep ? undefined : new Comparison(source, prefetcher);
+    const begun = { wanted: new Map<number, number>(), parts: [], idleRounds: 0 };
+    const sending: Sending = { to, group, transfer, applied, source, prefetcher, comparison, ...begun };
+    // An empty part of differences asks the receiver for its lists.
+    if (comparison !== undefined) this.#addDifferences(sending, [], 0);
     this.#sending.set(`${to}/${group}`, sending);
     return sending;
   }
@@ -196,15 +217,21 @@ export class SnapshotSender {
     this.#addPart(sending, { index, proof, records });
   }
 
+  /** Throws CorruptRecord, like `#addRecords`. */
+  #addDifferences(sending: Sending, records: readonly StateRecord[], compared: number): void {
+    for (const record of records) if (record.value !== undefined) sending.applied.checkSnapshotRecord(record);
+    this.#addPart(sending, { ...sending.source.position, records, compared });
+  }
+
   #addPart(
     sending: Sending,
-    { index, proof, records, isChanges }: Position & Pick<Part, 'records' | 'isChanges'>,
+    { index, proof, records, isChanges, compared }: Position & Pick<Part, 'records' | 'isChanges' | 'compared'>,
   ): void {
     const { group, transfer, parts } = sending;
     const checksum = checksumAfter(parts.at(-1)?.checksum ?? 0, records);
     const part = nextPart(sending);
-    const content = { index, proof, checksum, records, ...(isChanges && { isChanges }) };
-    parts.push({ type: 'snapshot-part', group, transfer, part, ...content });
+    const kind = { ...(isChanges && { isChanges }), ...(compared !== undefined && { compared }) };
+    parts.push({ type: 'snapshot-part', group, transfer, part, index, proof, checksum, records, ...kind });
     if (parts.length > SNAPSHOT_WINDOW) parts.shift();
   }
 
@@ -242,16 +269,5 @@ function nextPart({ parts }: Sending): number {
 /** Whether the transfer's last part has been read. */
 function isRead({ parts }: Sending): boolean {
   const last = parts.at(-1);
-  return last?.records.length === 0 && last.isChanges !== true;
-}
-
-/** Extends a transfer's checksum, `before`, with these records. */
-export function checksumAfter(before: number, records: readonly StateRecord[]): number {
-  const add = (sum: number, { key, value }: StateRecord): number =>
-    fnv1a(key, 0, key.length, value === undefined ? sum : sum ^ crc32(value));
-  return records.reduce(add, before);
-}
-
-export function recordBytes(records: readonly StateRecord[]): number {
-  return records.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+  return last !== undefined && isLast(last);
 }

@@ -36,6 +36,12 @@ interface Changes extends Position {
   bytes: number;
 }
 
+/** All records of a range, tombstones included. The range ends with `lastKey`, whether or not that key exists. */
+export interface KeySpan {
+  readonly records: readonly StateRecord[];
+  readonly lastKey: Uint8Array;
+}
+
 interface Chunk {
   readonly records: readonly StateRecord[];
   readonly bytes: number;
@@ -120,6 +126,18 @@ export class SnapshotSource {
     const last = records.at(-1);
     if (last !== undefined) this.#nextKey = keyAfter(last.key);
     return records;
+  }
+
+  /** The records of the one chunk that was read, up to `keyMax`. Its other records stay. */
+  takeUpTo(keyMax: Uint8Array): KeySpan {
+    const read = this.#chunks.flatMap((chunk) => chunk.records);
+    const last = read.at(-1)?.key;
+    const lastKey = last !== undefined && compareKey(last, keyMax) < 0 ? last : keyMax;
+    const count = read.findLastIndex(({ key }) => compareKey(key, lastKey) <= 0) + 1;
+    const rest = read.slice(count);
+    this.#chunks = rest.length === 0 ? [] : [{ records: rest, bytes: Math.max(this.#chunkBytes, memoryOf(rest)) }];
+    this.#nextKey = keyAfter(lastKey);
+    return { records: read.slice(0, count), lastKey };
   }
 
   /**

@@ -44,7 +44,7 @@ export function wireStreams(wiring: Wiring, shared: SharedHost, earlier: Request
     ...shared,
     flusher,
     leftovers: () => set.leftovers,
-    isFetching: () => receiver.isFetching,
+    isFetching: () => receiver.hasUnfinished,
     whenCommitted: (done) => loop.whenCommitted(done),
     readers: () => [...snapshots.pins.names, ...exports.names, ...firstCounts.names, ...sender.names],
   });
