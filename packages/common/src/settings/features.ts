@@ -20,6 +20,8 @@ export const SINCE = {
   indexes: 8,
   /** Partitions can split. */
   splits: 8,
+  /** An interrupted replica snapshot goes on from the records that its receiver has kept. */
+  resumedTransfers: 8,
   /** A query may ask for a run of pages. */
   pageRuns: 8,
 } as const;

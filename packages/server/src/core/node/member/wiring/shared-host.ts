@@ -34,7 +34,7 @@ export function sharedHostOf({ ports, options, loop, upcalls }: Wiring, membersh
     incarnationOf: (node: NodeId) => heartbeats.incarnationOf(node),
     isAlive: (node: NodeId) => !heartbeats.suspects.has(node),
     seesLeader: (group: GroupId) => (replicas.get(group)?.leader ?? 0) !== 0,
-    resumesTransfers: () => supports(layouts.current, 'splits'),
+    resumesTransfers: () => supports(layouts.current, 'resumedTransfers'),
     servesWell,
     trailsLeader,
     isAvailable: (node: NodeId) => liveness.isAvailable(node),
