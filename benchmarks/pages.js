@@ -11,7 +11,7 @@ import { Cluster, THIS_CHECKOUT } from './lib/cluster.js';
 import { benchmark, builtCheckout, positiveInteger } from './lib/flags.js';
 import { fill, keyOf } from './lib/load.js';
 import { median } from './lib/statistics.js';
-import { table } from './lib/table.js';
+import { show, table } from './lib/table.js';
 import { connect } from './stores/kvorum.js';
 
 const RATIO_MAX = 1.25;
@@ -49,7 +49,7 @@ const operations = {
     assert.equal((await client.deletePrefix(prefix)).deleted, flags.keys);
   },
   async purge(client) {
-    assert.deepEqual((await client.cluster.purgeHistory({ prefix })).holders, []);
+    assert.deepEqual((await client.cluster.purgeHistory({ prefix, wait: true })).holders, []);
   },
 };
 
@@ -79,6 +79,7 @@ async function measure(checkout, partitions) {
     const startMs = performance.now();
     await operation(client);
     seconds[name] = (performance.now() - startMs) / 1000;
+    process.stderr.write(`${name} with --partitions ${partitions}: ${show(seconds[name])} s\n`);
   }
   await client.close();
   await cluster.stop();
