@@ -114,6 +114,7 @@ export { BACKUP_RECORD_GROUP } from './key-value/record-backup.ts';
 export type { BackupStatus, RevertReach } from './status/status.ts';
 export { definitionOfAnswer, isAnswer } from './key-value/queries.ts';
 export { pageOf } from './key-value/scan.ts';
+export { hasWholeTag } from './key-value/tag-rule.ts';
 export { keyAfter } from './keys/records.ts';
 export { isSlackCheck, SLACK_ID_START } from './key-value/slack-check.ts';
 export type { Steps } from './key-value/transactions.ts';

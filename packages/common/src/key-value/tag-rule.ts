@@ -44,8 +44,12 @@ export function crossPartition(layout: Partitioning, a: Uint8Array, b: Uint8Arra
 
 /** The groups that may hold keys with this prefix: one if the prefix contains a whole tag, otherwise all. @internal */
 export function groupsOfPrefix(layout: Partitioning, prefix: Uint8Array): GroupId[] {
-  if (layout.routing === 'tag' && routingTag(prefix).length < prefix.length) return [groupOfKey(layout, prefix)];
-  return dataGroups(layout);
+  return hasWholeTag(layout, prefix) ? [groupOfKey(layout, prefix)] : dataGroups(layout);
+}
+
+/** Whether the keys with this prefix share a partition, however many partitions there are. @internal */
+export function hasWholeTag(layout: Partitioning, prefix: Uint8Array): boolean {
+  return layout.routing === 'tag' && routingTag(prefix).length < prefix.length;
 }
 
 /** A refusal's message has at most 1,024 bytes, and a byte of a key takes up to four characters here. */

@@ -10,7 +10,7 @@
 import type { KeyRange, Page, RangeDeleted } from '@kvorum/common';
 import { DELETE_RANGE_KEYS_MAX, groupsOfPrefix, keysWith, KvorumError } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
-import { pagesIn, runFor, runPagesOf } from '@kvorum/common/internal';
+import { hasWholeTag, pagesIn, runFor, runPagesOf } from '@kvorum/common/internal';
 import { badArgument, badRequest, checkOptions, rangeBytes } from '../../calls/options/arguments.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { Bytes, CallOptions } from '../../calls/key-value.ts';
@@ -42,8 +42,8 @@ export async function deletePrefix(
 
   const layout = context.core.layout ?? (await context.ready(options));
   const queue = addressesOf(layout, groupsOfPrefix(layout, range.start)).map((address) => ({ address, ...range }));
-  // Without runs, every other request of a group is a scan.
-  const batchesAtOnce = Math.ceil(runPagesOf(layout) / 2);
+  // The keys of one tag go in order under any layout. Without runs, every other request of a group is a scan.
+  const batchesAtOnce = hasWholeTag(layout, range.start) ? 1 : Math.ceil(runPagesOf(layout) / 2);
   const errors: unknown[] = [];
   let deleted = 0;
 
