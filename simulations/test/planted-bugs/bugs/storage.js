@@ -352,10 +352,11 @@ export const storageBugs = [
         find: 'resume?.index === index && (kept === undefined || equalBytes(kept.proof, applied.snapshotProof()))',
         replace: 'resume !== undefined',
       },
+      { at: 'ReceivedState.onPart', find: 'isPlain(part)', replace: 'true' },
       {
         at: 'SnapshotReceiver.#resumeAt',
         find: 'this.#discard(received); fetch.received = this.#nothingReceived(group);',
-        replace: 'received.unload();',
+        replace: 'received.onPart({ ...first, records: [] });',
       },
     ],
   },
