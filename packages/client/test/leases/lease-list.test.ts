@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { listLeases } from '../../src/core/leases/lease-protocol.ts';
 import { run } from '../../src/core/steps/steps.ts';
 
-/** Lists this many leases of one partition. Returns the round trips, in each of which all open requests are answered. */
+/** Lists this many leases of one partition. Returns the round trips. Each answers all open requests. */
 function roundTripsOf(count: number, clusterVersion = 8): number {
   let state = 1;
   const random = { nextUint32: () => (state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0) };

@@ -81,7 +81,7 @@ export const levelBugs = [
       },
       {
         at: 'ReadPath.#onAnswer',
-        find: 'this.#channels.observe(channel, body);',
+        find: 'this.#channels.observe(channel, body.following?.at(-1) ?? body);',
         replace:
           'this.#channels.observe(channel, body); (channel.byKey ??= new Map()).set(String(calls[0].operation.key), channel.seen);',
       },
