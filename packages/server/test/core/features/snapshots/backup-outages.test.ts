@@ -115,7 +115,8 @@ describe('a backup', () => {
 describe('a snapshot scan', () => {
   async function begun() {
     const rig = await BackupRig.start();
-    await addKeys(rig, 1000);
+    // A reply of three partitions has four pages, and each partition must need several replies.
+    await addKeys(rig, 4000);
     const scan = rig.client.scan({ snapshot: true });
     await rig.wait(scan.next());
     const countRest = async (): Promise<number> => {
@@ -141,7 +142,7 @@ describe('a snapshot scan', () => {
     const { rig, rest } = await begun();
     rig.resetConnections();
     await rig.wait(rig.client.deletePrefix('key/'));
-    expect(await rest()).toBe(KEYS.length + 999);
+    expect(await rest()).toBe(KEYS.length + 3999);
   });
 
   it('fails with snapshot-expired if its coordinator stays silent', async () => {
