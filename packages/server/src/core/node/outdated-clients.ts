@@ -3,7 +3,8 @@
  * server refuses their new connections. Until then, they are told the limits that they cannot know. Stateless.
  */
 import type { CommandOutcome, Dialect, Layout, ReplyBody, RequestBody } from '@kvorum/common';
-import { failureText } from '@kvorum/common';
+import { failureText, LEASE_KEYS_MAX } from '@kvorum/common';
+import { hasRule, shareOf } from '@kvorum/common/internal';
 import { refusal } from '../messages/replies.ts';
 import type { Responder } from '../requests/responder.ts';
 
@@ -26,14 +27,18 @@ export function endOfStream(reason: string): ReplyBody {
  * refusal. The returned responder turns the one into the other, if this cluster has other limits.
  */
 export function explainingLimits(responder: Responder, body: RequestBody, layout: Layout | undefined): Responder {
-  if (body.type !== 'group' || body.request.type !== 'execute') return responder;
+  if (body.type !== 'group' || body.request.type !== 'execute' || !hasLargerLimits(layout)) return responder;
   const explained = (outcome: CommandOutcome): CommandOutcome => {
     const result = outcome.type === 'verdict' ? outcome.outcome : outcome;
     if (result.type !== 'failed' || result.code !== 'limit-exceeded') return outcome;
-    const message = failureText(result.code, layout);
-    return message === failureText(result.code) ? outcome : { type: 'refused', code: result.code, message };
+    return { type: 'refused', code: result.code, message: failureText(result.code, layout) };
   };
   const reply = (answer: ReplyBody): void =>
     responder.reply(answer.type === 'results' ? { ...answer, results: answer.results.map(explained) } : answer);
   return { reply, push: reply, credit: 0, isAbandoned: () => responder.isAbandoned(), onCredit: () => undefined };
+}
+
+function hasLargerLimits(layout: Layout | undefined): boolean {
+  if (layout === undefined || !hasRule(layout, 'sharedLimits')) return false;
+  return shareOf(LEASE_KEYS_MAX, layout.groups.length - 1) > LEASE_KEYS_MAX;
 }
