@@ -121,7 +121,8 @@ export class LookUp<Output> {
   /** Reads the entries that a scan of their keys would return. */
   async page(group: GroupId, scan: ScanQuery, detail: IndexEntryDetail): Promise<GroupPage<IndexEntry>> {
     if (!supports(this.source.layout, 'indexes')) {
-      const page = await this.source.query(group, scan, 'page');
+      // A finalize during the scan would allow a run, whose later pages would not be converted.
+      const page = await this.source.query(group, { ...scan, run: undefined }, 'page');
       return { ...page, entries: page.entries.map(plainEntry) };
     }
     const { key, reverse, keysMax } = scan;
