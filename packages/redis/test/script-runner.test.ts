@@ -67,6 +67,7 @@ const COSTLY_ROUNDS = {
   "redis.call('setrange', 'a' .. i, 4000000, 'x')": 0,
   "redis.call('srandmember', 'set', -5000)": 0,
   "redis.call('lpos', 'list', 'absent')": 0,
+  "redis.call('sscan', 'names', 0, 'match', '*' .. ('x'):rep(25) .. 'y*')": 0,
   'redis.sha1hex(s)': 8,
   'local copy = s .. i': 120,
 };
@@ -76,6 +77,7 @@ it('counts the bytes and elements that commands and libraries handle', async () 
   for (const suffix of ['', ...Array(20).keys()]) places.keys.set(`long${suffix}`, 'x'.repeat(128_000));
   const fill = "redis.call('sadd', 'set', 1) for i = 1, 1100 do redis.call('rpush', 'list', ('x'):rep(1000)) end";
   places.commit(await places.runInThread(evalOf(fill)));
+  places.commit(await places.runInThread([['sadd', 'names', ...[1, 2, 3, 4].map((end) => 'x'.repeat(9000) + end)]]));
   places.threadOutcome = STOPPED;
   const read = vi.spyOn(places.keys, 'get');
   for (const [body, roundsMax] of Object.entries(COSTLY_ROUNDS)) {

@@ -53,7 +53,11 @@ export function collectionScan<Type extends 'hash' | 'set' | 'zset'>(
     const collection = draft.get(key, type);
     if (collection === undefined) return ['0', []];
     const { glob, count } = parseScanOptions(words, false);
-    const rowsOf = (entries: Entry[]) => entries.flatMap((entry) => (glob.matches(entry[0]) ? rowOf(entry) : []));
+    const rowsOf = (entries: Entry[]) =>
+      entries.flatMap((entry) => {
+        draft.host.charge?.(glob.stepsFor(entry[0]));
+        return glob.matches(entry[0]) ? rowOf(entry) : [];
+      });
     const dictionary = dictionaryOf(collection);
     if (!dictionary.isSorted) return ['0', rowsOf(wholeOf(collection))];
     const position = cursor === 0 ? '' : (draft.positionAt(key, String(cursor)) ?? fail(INVALID_CURSOR));

@@ -42,6 +42,11 @@ export class Glob {
     this.prefix = (this.#parts.slice(0, firstWildcard < 0 ? undefined : firstWildcard) as string[]).join('');
   }
 
+  /** The most steps that the text adds to the matching. Only a second star makes the pattern backtrack. */
+  stepsFor({ length }: string): number {
+    return this.#parts.indexOf(undefined) + 1 < this.#tail ? STEPS_PER_BYTE * length : length;
+  }
+
   matches(text: string): boolean {
     if (text === '') return this.#matchesEmpty;
     const parts = this.#parts;
