@@ -144,7 +144,7 @@ export class Sessions implements Table {
 
   /** The reply to a request must fit into a message, so it gets the limit of a session without any share. */
   beginRequest(): void {
-    this.#requestBytesLeft = this.#limits.replyBytesPerSessionMax;
+    this.#requestBytesLeft = hasRule(this.#header, 'sharedLimits') ? this.#limits.replyBytesPerSessionMax : Infinity;
   }
 
   /** Opens the session whose id is this revision. */
@@ -183,8 +183,7 @@ export class Sessions implements Table {
     }
     const repeatedBytes = session.replies.payloadBytesOf(sequence);
     if (repeatedBytes > 0 && entry !== undefined) {
-      const isReplyFull = this.#requestBytesLeft <= 0 && hasRule(this.#header, 'sharedLimits');
-      if (entry.workBytes > ENTRY_WORK_BYTES_MAX || isReplyFull) return { type: 'postponed' };
+      if (entry.workBytes > ENTRY_WORK_BYTES_MAX || this.#requestBytesLeft <= 0) return { type: 'postponed' };
       this.#requestBytesLeft -= repeatedBytes;
       entry.workBytes += REPEAT_WORK_PER_BYTE * repeatedBytes;
     }

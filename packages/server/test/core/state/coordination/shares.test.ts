@@ -159,6 +159,13 @@ describe('sessions', () => {
     expect(recordsOf(rig, GROUP_RECORD.session)).toHaveLength(1);
   });
 
+  it('decide as 0.7 does before version 8, even if a request names one sequence twice', () => {
+    const rig = rigOf(1, 7);
+    const session = rig.openSession();
+    rig.run(put('large', 'x'.repeat(600_000)));
+    expect(send(rig, session, [1, 1, 2], FAILING_CAS)).toEqual(['mismatch', 'mismatch', 'mismatch']);
+  });
+
   it('lose only as many large replies as are added after a split has lowered their memory', () => {
     const rig = rigOf(1);
     rig.run(put('large', 'x'.repeat(10_000)));
