@@ -5,6 +5,7 @@
  * State: the parts by id, their deadlines, and the lock queues of their claims. Invariants: each part has one deadline
  * in the queue, unless its expiry waits for an intent; each claim is in the queue of its lock; every leased key has its
  * part here; a part, its keys and its claim end at one revision, and the next claim gets the lock at that revision.
+ * The keys of a large part count as absent from that revision on, and are removed in batches (see `end`).
  */
 import type { Counter, GroupId, LogFields, Metrics, Version } from '@kvorum/common';
 import {
