@@ -1,5 +1,6 @@
 /** The gateway guesses the numbered keys of a lone script's next run, and a wrong guess changes no reply. */
 import { afterEach, expect, it, vi } from 'vitest';
+import { ScriptRecords } from '../src/execution/threads/script-records.ts';
 import { Reader } from '../src/execution/transaction/reader.ts';
 import { startSingleLeader } from './support/single-leader.ts';
 
@@ -28,8 +29,14 @@ it.each([
   { ids: ['008', '009', '010', '011'], stops: ['008', '009'] },
   { ids: ['1', '2', '3', '20', '21', '22'], stops: ['1', '2', '20', '21'] },
   { ids: ['5', '4', '3', '2'], stops: ['5', '4', '3', '2'] },
-])('a script on the jobs $ids stops only for $stops', async ({ ids, stops }) => {
+])('a script in the thread on the jobs $ids stops only for $stops', async ({ ids, stops }) => {
+  vi.spyOn(ScriptRecords.prototype, 'mayTryLoop').mockReturnValue(false);
   expect(await takeJobs(ids)).toEqual({ data: ids.map((id) => `data ${id}`), stops });
+});
+
+it('a script on the event loop stops for no job', async () => {
+  // The first run is in the thread.
+  expect((await takeJobs(['5', '4', '3', '2'])).stops).toEqual(['5']);
 });
 
 it('a guessed key may be absent', async () => {

@@ -74,9 +74,13 @@ it('scripts on a collection in pages agree', async () => {
   const fill = "for i = 1, 2000 do redis.call('xadd', 'x', i, 'field', ('v'):rep(100)) end";
   const createGroup = ['xgroup', 'create', 'x', 'g', '0'];
   places.commit(await places.runInThread([['eval', fill, '0'], createGroup]));
+  const handOvers = [];
   for (const count of ['1', '50', '2000']) {
     const read = `return redis.call('xreadgroup', 'group', 'g', 'c', 'count', ${count}, 'noack', 'streams', 'x', '>')`;
     await compare(places, [['eval', read, '0']]);
+    handOvers.push(places.counts.thread);
   }
-  expect(places.counts).toEqual({ loop: 3, thread: 0 });
+  expect(places.counts.loop).toBe(3);
+  // Only the whole stream exceeds the budget of the event loop.
+  expect(handOvers).toEqual([0, 0, 1]);
 });
