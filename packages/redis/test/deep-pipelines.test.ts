@@ -6,7 +6,7 @@ import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { frame } from '@kvorum/test-support/redis/resp-client';
 import { seedsUpTo } from '@kvorum/test-support/sample';
 import { RandomStream } from '../../../simulations/src/world/random-stream.ts';
-import { LoopTurns } from '../src/execution/threads/loop-turns.ts';
+import { COMMAND_TURNS, LoopTurns } from '../src/execution/threads/loop-turns.ts';
 import { Inbox } from '../src/inbox.ts';
 import { DEPTH_MAX, PipelineDepths } from '../src/pipeline-depths.ts';
 import { toBytes } from '../src/resp/reply.ts';
@@ -51,7 +51,7 @@ it('divides the commands among busy connections, and gives a lone one the full d
 it('starts no batch in a turn whose time is used up', async () => {
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());
-  const turns = new LoopTurns();
+  const turns = new LoopTurns(COMMAND_TURNS);
   const order: string[] = [];
   const batches = [...'abc'].map((name) =>
     turns.run(() => {

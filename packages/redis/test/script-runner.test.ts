@@ -1,6 +1,8 @@
 /** The five rules of scripts on the event loop. */
-import { expect, it, vi } from 'vitest';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Done, Outcome } from '../src/execution/run-batch.ts';
+import { LoopTurns, SCRIPT_TURNS } from '../src/execution/threads/loop-turns.ts';
 import { PENALTY_MAX } from '../src/execution/threads/script-records.ts';
 import { ScriptPlaces } from './support/script-places.ts';
 
@@ -101,6 +103,33 @@ it('hands over a script whose turn has ended', async () => {
   expect(places.counts).toEqual({ loop: 1, thread: 1 });
 });
 
+it('sends scripts to the thread once others have used up the turn, and holds that against none of them', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const places = new ScriptPlaces({ realTurns: new LoopTurns(SCRIPT_TURNS) });
+  places.threadOutcome = STOPPED;
+  const read = vi.spyOn(places.keys, 'get').mockImplementation(() => void vi.advanceTimersByTime(1));
+  const runaways = Array.from({ length: 20 }, (_, at) => evalOf(`redis.call('get', 'a') ${ENDLESS} -- ${at}`));
+  const short = evalOf('return 1');
+  for (const script of [...runaways, short]) await places.introduce(script);
+  const outcomes = await Promise.all([...runaways, short].map((script) => places.run(script)));
+  expect(new Set(outcomes)).toEqual(new Set([STOPPED]));
+  expect(read).toHaveBeenCalledOnce();
+  await nextTurn();
+  expect(repliesOf(await places.run(short))).toEqual([':1\r\n']);
+});
+
+it('keeps a short script on the event loop although a busy machine interrupts some of its runs', async () => {
+  const places = new ScriptPlaces();
+  const script = evalOf('return 1');
+  places.threadOutcome = { type: 'done' } as Outcome;
+  places.hasTime = () => false;
+  for (let runs = 0; runs < 200; runs += 1) await places.run(script);
+  places.hasTime = () => places.counts.loop % 40 !== 0;
+  for (let runs = 0; runs < 1000; runs += 1) await places.run(script);
+  expect(places.counts.loop).toBeGreaterThan(800);
+});
+
 it('hands over a script whose key needs a wait, even if it catches the error', async () => {
   const places = new ScriptPlaces();
   places.keys.set('a', 'stored');
@@ -146,6 +175,6 @@ it('draws other random numbers after each failure of the engine', async () => {
 });
 
 it('runs every script in the thread if the engine cannot start', async () => {
-  const places = new ScriptPlaces('throw new RangeError("no address space")');
+  const places = new ScriptPlaces({ luaProgram: 'throw new RangeError("no address space")' });
   for (let runs = 0; runs < 3; runs += 1) expect(repliesOf(await places.run(evalOf('return 1')))).toEqual([':1\r\n']);
 });

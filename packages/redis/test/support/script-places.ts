@@ -35,7 +35,8 @@ export class ScriptPlaces {
   readonly #thread = new BatchThread(() => startThread('redis', programOf('redis-thread'), 16, 16));
   readonly #runner: ScriptRunner;
 
-  constructor(luaProgram = programOf('metered-lua')) {
+  /** With `realTurns`, the time of a turn counts, instead of `hasTime`. */
+  constructor({ luaProgram = programOf('metered-lua'), realTurns = undefined as LoopTurns | undefined } = {}) {
     setV8Flags();
     const runInThread = async (batch: Batch, run: ScriptRun) => {
       this.counts.thread += 1;
@@ -45,7 +46,7 @@ export class ScriptPlaces {
       this.counts.loop += 1;
       return work(() => this.hasTime());
     };
-    const turns = { run: runOnLoop } as LoopTurns;
+    const turns = realTurns ?? ({ run: runOnLoop } as LoopTurns);
     this.#runner = new ScriptRunner({ run: runInThread }, { luaProgram, turns, pageCache: new Map() });
     onTestFinished(() => this.#thread.close());
   }

@@ -6,6 +6,7 @@
  * of the engine, that copy is restored.
  */
 import { createRequire } from 'node:module';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { compileFunction } from 'node:vm';
 import { KvorumError } from '@kvorum/common';
 import type { Arguments } from '../../commands/command.ts';
@@ -17,8 +18,8 @@ import { TOO_SLOW, UNREAD } from '../run-batch.ts';
 import type { Engine } from './lua.ts';
 import { Lua } from './lua.ts';
 
-/** The steps of one script, including its compilation. A step takes a few nanoseconds. */
-const SCRIPT_STEPS_MAX = 1_000_000;
+/** The steps of one script, including its compilation. A step takes about 3 ns, and compiling 6 steps per byte. */
+const SCRIPT_STEPS_MAX = 500_000;
 /** The size of the C stack. A script that needs more fails here, and gets the larger stack of the thread. */
 const STACK_BYTES = 256 * 1024;
 
@@ -33,12 +34,16 @@ export class MeteredLua {
     this.#restore = lua.checkpoint();
   }
 
-  /** `program` is the CommonJS text of the metered engine. */
+  /** `program` is the CommonJS text of the metered engine. Each stage of the start takes its own turn. */
   static async start(program: string, resultBytesMax: number): Promise<MeteredLua> {
     const exports = {} as Pick<Engine, 'load'>;
     const runProgram = compileFunction(program, ['exports', 'require']) as (...values: unknown[]) => void;
     runProgram(exports, createRequire(process.execPath));
-    return new MeteredLua(await Lua.start({ load: exports.load, stackBytes: STACK_BYTES }, resultBytesMax));
+    await nextTurn();
+    const load: Engine['load'] = async (options) => nextTurn(await exports.load(options));
+    const lua = await Lua.start({ load, stackBytes: STACK_BYTES }, resultBytesMax);
+    await nextTurn();
+    return new MeteredLua(lua);
   }
 
   /** Like `Lua.evaluate`. Throws `TOO_SLOW` if the script needs more steps, memory or stack than this engine has. */

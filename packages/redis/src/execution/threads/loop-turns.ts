@@ -6,19 +6,37 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-/** The time for one batch, and the time after which no further batch starts in a turn. */
-const TURN_MS_MAX = 20;
+export interface TurnLimits {
+  /** The time after which no further batch starts in a turn. */
+  readonly turnMs: number;
+  /** The time for one batch. */
+  readonly batchMs: number;
+}
+
+export const COMMAND_TURNS: TurnLimits = { turnMs: 20, batchMs: 20 };
+/** The meters end most scripts well before `batchMs`, which leaves room for code that V8 has not optimized yet. */
+export const SCRIPT_TURNS: TurnLimits = { turnMs: 1, batchMs: 4 };
 
 export class LoopTurns {
+  readonly #limits: TurnLimits;
   #usedMs: number | undefined;
+
+  constructor(limits: TurnLimits) {
+    this.#limits = limits;
+  }
+
+  /** Whether further work would have to wait for a later turn. */
+  get isTurnUsedUp(): boolean {
+    return (this.#usedMs ?? 0) >= this.#limits.turnMs;
+  }
 
   /** Runs the work in this turn or a later one. The work must end soon after `hasTime` turns false. */
   async run<Result>(work: (hasTime: () => boolean) => Result): Promise<Result> {
-    while ((this.#usedMs ?? 0) >= TURN_MS_MAX) await nextTurn();
+    while (this.isTurnUsedUp) await nextTurn();
     if (this.#usedMs === undefined) setImmediate(() => (this.#usedMs = undefined));
     const startMs = performance.now();
     try {
-      return work(() => performance.now() < startMs + TURN_MS_MAX);
+      return work(() => performance.now() < startMs + this.#limits.batchMs);
     } finally {
       this.#usedMs = (this.#usedMs ?? 0) + performance.now() - startMs;
     }

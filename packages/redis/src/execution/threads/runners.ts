@@ -12,7 +12,7 @@ import { arePlain } from '../plain-steps.ts';
 import type { Batch } from '../run-batch.ts';
 import { runBatch } from '../run-batch.ts';
 import { BatchThread } from './batch-thread.ts';
-import { LoopTurns } from './loop-turns.ts';
+import { COMMAND_TURNS, LoopTurns, SCRIPT_TURNS } from './loop-turns.ts';
 import { createPageCache } from './page-cache.ts';
 import type { ScriptRun } from './script-runner.ts';
 import { ScriptRunner } from './script-runner.ts';
@@ -28,7 +28,7 @@ export class Runners {
   readonly #scriptThread: BatchThread;
   readonly #scripts: Pick<ScriptRunner, 'run'>;
   readonly #slowBatchThread: BatchThread;
-  readonly #turns = new LoopTurns();
+  readonly #turns = new LoopTurns(COMMAND_TURNS);
   readonly #pageCache: DraftHost['pageCache'];
 
   /** Without the program of the metered Lua engine, every script runs in the thread. */
@@ -37,10 +37,11 @@ export class Runners {
     this.#pageCache = createPageCache(limits.resultBytesMax);
     this.#scriptThread = new BatchThread(startThread);
     this.#slowBatchThread = new BatchThread(startThread);
+    const turns = new LoopTurns(SCRIPT_TURNS);
     this.#scripts =
       luaProgram === undefined
         ? this.#scriptThread
-        : new ScriptRunner(this.#scriptThread, { luaProgram, turns: this.#turns, pageCache: this.#pageCache });
+        : new ScriptRunner(this.#scriptThread, { luaProgram, turns, pageCache: this.#pageCache });
   }
 
   /** Runs the batch once. */

@@ -3,7 +3,8 @@
  *
  * 1. A script must first have ended in the thread. So an endless script never reaches the event loop.
  * 2. A script that was handed over to the thread stays there for a number of runs, its _penalty_. Each hand-over more
- *    than doubles the penalty, and each run that ends on the event loop lowers it by one.
+ *    than doubles the penalty, and each run that ends on the event loop lowers it by an eighth. So a short script
+ *    recovers from the hand-overs that a busy machine causes.
  *
  * State: the records of the latest scripts, by SHA-1.
  */
@@ -11,6 +12,7 @@ import { LRUCache } from 'lru-cache';
 
 const RECORDS_MAX = 1024;
 export const PENALTY_MAX = 1024;
+const PENALTY_DECAY = 7 / 8;
 
 interface ScriptRecord {
   penalty: number;
@@ -32,7 +34,7 @@ export class ScriptRecords {
 
   onEndedOnLoop(sha: string): void {
     const record = this.#records.get(sha);
-    if (record !== undefined) record.penalty = Math.max(0, record.penalty - 1);
+    if (record !== undefined) record.penalty = Math.floor(record.penalty * PENALTY_DECAY);
   }
 
   onHandedOver(sha: string): void {

@@ -2,7 +2,8 @@
  * Runs the batches that contain scripts. A short batch tries the event loop, which saves the hand-over to the thread.
  * Nothing can terminate the event loop, so these rules hold there:
  *
- * 1. The scripts share the time of a turn with all other batches (loop-turns.ts). Each command checks that time.
+ * 1. All scripts share a short time in each turn (loop-turns.ts), which each command checks. A batch that finds that
+ *    time used up goes to the thread, so no client waits on the event loop behind the scripts of another.
  * 2. The engine meters the steps of each script (metered-lua.ts). Another count covers the bytes that its commands
  *    take, read, write and return. A script can catch neither limit.
  * 3. A batch that exceeds a limit loses its draft, and starts again in the thread.
@@ -41,7 +42,7 @@ const SCRIPTS_MAX = 8;
 /** The size of the requests of a short batch. */
 const REQUEST_BYTES_MAX = 128 * 1024;
 /** What the commands of a short batch may handle, as `DraftHost.charge` counts it. */
-const CHARGED_BYTES_MAX = 1024 * 1024;
+const CHARGED_BYTES_MAX = 512 * 1024;
 /** The charge for reading a key, besides its value. */
 const READ_BYTES = 1024;
 
@@ -61,8 +62,10 @@ export class ScriptRunner {
     const shas = scriptsOfShortBatch(batch.steps);
     if (shas === undefined) return this.#thread.run(batch, run);
     const records = this.#records;
-    if (shas.every((sha) => records.mayTryLoop(sha))) {
-      const outcome = await this.#runOnLoop(batch, run);
+    const mayTryLoop = shas.every((sha) => records.mayTryLoop(sha));
+    const lua = mayTryLoop ? await this.#startLua(batch) : undefined;
+    if (lua !== undefined && !this.#loop.turns.isTurnUsedUp) {
+      const outcome = await this.#runOnLoop(lua, batch, run);
       if (outcome.type === 'done' || outcome.type === 'failed') {
         for (const sha of shas) records.onEndedOnLoop(sha);
         return outcome;
@@ -75,11 +78,13 @@ export class ScriptRunner {
     return outcome;
   }
 
-  async #runOnLoop(batch: Batch, { readNow, holdReplies }: ScriptRun): Promise<Outcome> {
-    const { luaProgram, turns, pageCache } = this.#loop;
-    this.#lua ??= MeteredLua.start(luaProgram, batch.resultBytesMax).catch(() => undefined);
-    const lua = await this.#lua;
-    if (lua === undefined) return { type: 'out-of-time' };
+  #startLua({ resultBytesMax }: Batch): Promise<MeteredLua | undefined> {
+    this.#lua ??= MeteredLua.start(this.#loop.luaProgram, resultBytesMax).catch(() => undefined);
+    return this.#lua;
+  }
+
+  #runOnLoop(lua: MeteredLua, batch: Batch, { readNow, holdReplies }: ScriptRun): Promise<Outcome> {
+    const { turns, pageCache } = this.#loop;
     return turns.run((hasTime) => {
       let chargedBytes = 0;
       const charge = (bytes: number): void => {
