@@ -17,9 +17,8 @@ import { show, showSpread, table } from './lib/table.js';
 import * as etcd from './stores/etcd.js';
 import * as kvorum from './stores/kvorum.js';
 
-const COMMON = { keys: 100_000, valueBytes: 100 };
 /** The JIT compiler is busy for up to this long with code that is new to it. */
-const WARM_UP_MS = 30_000;
+const WARM_UP_SECONDS = 30;
 
 const comparisons = { watch, latency, lock, transaction };
 /** These run on Kvorum alone, and in this order, because `leases` kills a server. */
@@ -31,7 +30,7 @@ Parts:
   watch        events/s to many watchers of one prefix
   latency      time from a put to its event, with one watcher and with many
   lock         handovers/s of one mutex
-  transaction  two-key transactions/s, within one partition and on random keys
+  transaction  two puts, and two gets and puts, with many calls in flight and with one
   spanning     latency of one transaction over two partitions, against a put
   transfers    transfers among a few hot accounts in several partitions
   backup       how long a backup pauses writers
@@ -44,6 +43,12 @@ const command = benchmark('coordination', 'Measures watches, locks, transactions
   )
   .option('--without-etcd', 'measure only Kvorum; etcd needs its server, Go and its Go sources')
   .option('--turns <n>', 'of each store, after one to warm up', positiveInteger, 5)
+  .option(
+    '--warm-up <seconds>',
+    'of Kvorum at first, and for each kind of transaction',
+    positiveInteger,
+    WARM_UP_SECONDS,
+  )
   .option('--turn-ms <ms>', 'length of a turn, except in watch', positiveInteger, 2000)
   .option(
     '--partitions <n>',
@@ -59,13 +64,14 @@ const command = benchmark('coordination', 'Measures watches, locks, transactions
   .option('--accounts <n>', 'accounts in transfers', positiveInteger, 10)
   .option('--transfers <n>', 'transfers of each kind', positiveInteger, 5000)
   .option('--backups <n>', 'backups beside the writers', positiveInteger, 10)
-  .option('--keys <n>', 'keys that expire together', positiveInteger, 100_000)
+  .option('--keys <n>', 'keys of the transactions, and keys that expire together', positiveInteger, 100_000)
   .option('--idle', 'no client writes while they expire')
   .option('--leases <n>', 'leases, each with one key', positiveInteger, 10_000)
   .option('--lease-ttl-ms <ms>', 'TTL of these leases', positiveInteger, 10_000)
   .addHelpText('after', PARTS)
   .parse();
 const flags = command.opts();
+const common = { keys: flags.keys, valueBytes: 100 };
 const chosen = (parts) =>
   Object.values(parts).filter(({ name }) => !command.args.length || command.args.includes(name));
 
@@ -88,7 +94,7 @@ await Driver.stop(drivers);
 
 async function startKvorum(partitions) {
   const driver = new Driver(await kvorum.start({ partitions }));
-  await driver.run({ ...COMMON, operation: 'put', outstanding: 16, ms: WARM_UP_MS });
+  await driver.run({ ...common, operation: 'put', outstanding: 16, ms: flags.warmUp * 1000 });
   return driver;
 }
 
@@ -101,7 +107,7 @@ async function startEtcd() {
 }
 
 async function watch({ watchers, clients, puts, outstanding }) {
-  const [results] = await measure({ operation: 'watch', watchers, connected: 1 + clients, puts, outstanding });
+  const results = await measure({ operation: 'watch', watchers, connected: 1 + clients, puts, outstanding });
   report(`Events/s: ${show(puts)} puts to ${show(watchers)} watchers on ${clients} clients`, results);
 }
 
@@ -112,32 +118,40 @@ async function latency({ watchers, rate }) {
 
 async function latencyOf(watchers, rate) {
   const [connected, puts] = [1 + Math.min(flags.clients, watchers), Math.ceil((rate * flags.turnMs) / 1000)];
-  const [results] = await measure({ operation: 'watch', watchers, connected, puts, rate });
+  const results = await measure({ operation: 'watch', watchers, connected, puts, rate });
   report(`Put to event, p50 ms: ${show(watchers)} watching, ${rate} puts/s`, results, 'medianMs');
   report(`Put to event, p99 ms: ${show(watchers)} watching, ${rate} puts/s`, results, 'p99Ms');
 }
 
 async function lock({ contenders }) {
-  const [results] = await measure({ operation: 'lock', connected: contenders });
+  const results = await measure({ operation: 'lock', connected: contenders });
   report(`Lock handovers/s: ${contenders} contenders`, results);
 }
 
-async function transaction({ outstanding }) {
-  const loads = ['transaction', 'spanning'].map((operation) => ({ operation, outstanding }));
-  for (const load of loads) await drivers[0].run({ ...COMMON, ...load, ms: WARM_UP_MS });
-  const [tagged, spanning] = await measure(...loads);
-  report(`Transactions/s: two puts with one tag, ${outstanding} in flight`, tagged);
-  report(`Transactions/s: two puts on random keys, ${outstanding} in flight`, spanning);
+async function transaction({ outstanding, partitions }) {
+  const kinds = {
+    // A tag changes nothing in the default of one partition.
+    ...(partitions > 1 && { transaction: 'two puts with one tag' }),
+    spanning: 'two puts on random keys',
+    transfer: 'two gets and puts on random keys',
+  };
+  // The drivers of etcd share one store.
+  for (const driver of drivers.slice(0, 2)) await driver.fill(common);
+  for (const [operation, title] of Object.entries(kinds)) {
+    await drivers[0].run({ ...common, operation, outstanding, ms: flags.warmUp * 1000 });
+    for (const inFlight of [outstanding, 1]) {
+      const results = await measure({ operation, outstanding: inFlight });
+      report(`Transactions/s: ${title}, ${inFlight} in flight`, results);
+    }
+  }
 }
 
-/** Every load of every driver runs in each turn. Returns, for each load, the turns of each driver. */
-async function measure(...loads) {
+/** Returns the turns of each driver. */
+async function measure(load) {
   for (const { store } of drivers) await store.tidy?.();
-  const sides = drivers.flatMap((driver) => loads.map((load) => ({ driver, load })));
-  const run = ({ driver, load }) => driver.measure({ ...COMMON, ms: flags.turnMs, ...load }).then(withoutFailures);
-  await alternate(sides, 1, run);
-  const results = await alternate(sides, flags.turns, run);
-  return loads.map((load) => results.filter((_, index) => sides[index].load === load));
+  const run = (driver) => driver.measure({ ...common, ms: flags.turnMs, ...load }).then(withoutFailures);
+  await alternate(drivers, 1, run);
+  return alternate(drivers, flags.turns, run);
 }
 
 function report(name, results, figure = 'perSecond') {

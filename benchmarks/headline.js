@@ -63,9 +63,11 @@ const printRates = table([
 const rows = [];
 for (const load of chosen) rows.push(...(await measure(load)));
 const costsHead = ['Client CPU µs/op', 'CPU µs/op of all servers', 'Of their main threads', 'Kvorum ÷ it (quartiles)'];
-const printCosts = table(['Load', 'Store', 'p50 ms', ...costsHead, 'Failed'], 2);
-for (const { load, store, medianMs, clientUs, serversUs, mainThreadsUs, mainRatios, failures } of rows)
-  printCosts(load, store, medianMs, clientUs, serversUs, mainThreadsUs, showSpread(mainRatios), showFailures(failures));
+const printCosts = table(['Load', 'Store', 'p50 ms', ...costsHead, 'Of the busiest main thread', 'Failed'], 2);
+for (const row of rows) {
+  const costs = [row.clientUs, row.serversUs, row.mainThreadsUs, showSpread(row.mainRatios), row.busiestThreadUs];
+  printCosts(row.load, row.store, row.medianMs, ...costs, showFailures(row.failures));
+}
 if (flags.json !== undefined) await writeFile(flags.json, `${JSON.stringify(rows, null, 1)}\n`);
 await Driver.stop(drivers);
 

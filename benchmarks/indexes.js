@@ -3,50 +3,68 @@
  * alternating turns, and every answer is checked.
  */
 import assert from 'node:assert/strict';
+import { Argument } from 'commander';
+import { besidePostgres } from './indexes/beside-postgres.js';
+import { email, team, TEAM_SIZE, userOf } from './indexes/users.js';
 import { Cluster } from './lib/cluster.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
 import { inParallel, millisecondsOf } from './lib/load.js';
 import { untilQuiet } from './lib/processes.js';
+import { slowDownSyncs, slowSyncOption } from './lib/slow-syncs.js';
 import { alternate, median, medians, ratios } from './lib/statistics.js';
 import { print, showSpread, table } from './lib/table.js';
 
 const SMALL = 1000;
-const TEAM_SIZE = 10;
 const CALLS_PER_TURN = 100;
 const FILLED_AT_ONCE = 1000;
 /** A prime. Its multiples visit every record once, and seldom two neighbours in a row. */
 const STRIDE = 7919;
 
-const flags = benchmark('indexes', 'Measures look-ups in an index at two sizes, and writes with and without indexes.')
-  .option('--records <n>', 'of the large bucket', positiveInteger, 100_000)
+const lookUps = {
+  async get(users, number) {
+    assert.equal((await users.index('email').get(userOf(number).email)).key, `${number}`);
+  },
+  async [`getAll, ${TEAM_SIZE} records`](users, number) {
+    assert.equal((await users.index('team').getAll(userOf(number).team)).length, TEAM_SIZE);
+  },
+  async [`scan, limit ${TEAM_SIZE}`](users, number) {
+    const records = [];
+    for await (const record of users.index('team').scan({ from: userOf(number).team, limit: TEAM_SIZE }))
+      records.push(record);
+    assert.equal(records.length, TEAM_SIZE);
+  },
+};
+
+const parts = { scaling, postgres: besidePostgres };
+const PARTS = `
+Parts:
+  scaling   look-ups at two sizes, and writes with and without indexes
+  postgres  writes and look-ups beside a replicated PostgreSQL, which must be installed`;
+
+const command = benchmark('indexes', 'Measures look-ups in an index, and writes with indexes.')
+  .addArgument(new Argument('[parts...]', 'default: all').choices(Object.keys(parts)))
+  .option('--records <n>', 'of the large bucket in scaling', positiveInteger, 100_000)
   .option('--turns <n>', 'of each side, for each row', positiveInteger, 7)
-  .parse()
-  .opts();
+  .option('--turn-ms <ms>', 'length of a turn in postgres', positiveInteger, 1200)
+  .option('--warm-up <seconds>', 'of each store before a row of postgres', positiveInteger, 10)
+  .addOption(slowSyncOption)
+  .addHelpText('after', PARTS)
+  .parse();
+const flags = command.opts();
 
-const email = { unique: true, key: (user) => user.email };
-const team = { key: (user) => user.team };
-const userOf = (number) => ({ email: `user-${number}@example.com`, team: Math.floor(number / TEAM_SIZE) });
+if (flags.slowSync) slowDownSyncs();
+for (const name of command.args.length > 0 ? command.args : Object.keys(parts)) await parts[name](flags);
 
-// Each size has its own cluster, so that the small bucket is not part of a large tree.
-const clusters = await Promise.all([Cluster.start(), Cluster.start()]);
-const [small, large] = [await filled(clusters[0], SMALL), await filled(clusters[1], flags.records)];
-await untilQuiet(clusters.flatMap(({ pids }) => pids));
-
-const lookUps = table(['Look-up', `ms among ${SMALL}`, `ms among ${flags.records}`, 'Large ÷ small (quartiles)']);
-await compareSizes('get', async (users, number) => {
-  assert.equal((await users.index('email').get(userOf(number).email)).key, `${number}`);
-});
-await compareSizes(`getAll, ${TEAM_SIZE} records`, async (users, number) => {
-  assert.equal((await users.index('team').getAll(userOf(number).team)).length, TEAM_SIZE);
-});
-await compareSizes(`scan, limit ${TEAM_SIZE}`, async (users, number) => {
-  const records = [];
-  for await (const record of users.index('team').scan({ from: userOf(number).team, limit: TEAM_SIZE }))
-    records.push(record);
-  assert.equal(records.length, TEAM_SIZE);
-});
-await compareWrites(await clusters[0].connect());
-await Promise.all(clusters.map((cluster) => cluster.stop()));
+async function scaling({ records }) {
+  // Each size has its own cluster, so that the small bucket is not part of a large tree.
+  const clusters = await Promise.all([Cluster.start(), Cluster.start()]);
+  const buckets = [await filled(clusters[0], SMALL), await filled(clusters[1], records)];
+  await untilQuiet(clusters.flatMap(({ pids }) => pids));
+  const row = table(['Look-up', `ms among ${SMALL}`, `ms among ${records}`, 'Large ÷ small (quartiles)']);
+  for (const [name, lookUp] of Object.entries(lookUps)) row(name, ...(await compareSizes(buckets, lookUp)));
+  await compareWrites(await clusters[0].connect());
+  await Promise.all(clusters.map((cluster) => cluster.stop()));
+}
 
 async function filled(cluster, size) {
   const client = await cluster.connect({ timeoutMs: 60_000 });
@@ -59,7 +77,8 @@ async function filled(cluster, size) {
   return { users, size };
 }
 
-async function compareSizes(name, lookUp) {
+/** Returns the figures of a row. */
+async function compareSizes(buckets, lookUp) {
   const sideOf = ({ users, size }) => {
     let number = 0;
     return () => {
@@ -67,8 +86,8 @@ async function compareSizes(name, lookUp) {
       return lookUp(users, number);
     };
   };
-  const results = await inTurns([small, large].map(sideOf));
-  lookUps(name, ...results.map((turns) => medians(turns).ms), showSpread(ratios(results[1], results[0], 'ms')));
+  const results = await inTurns(buckets.map(sideOf));
+  return [...results.map((turns) => medians(turns).ms), showSpread(ratios(results[1], results[0], 'ms'))];
 }
 
 async function compareWrites(client) {

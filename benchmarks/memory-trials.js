@@ -14,7 +14,7 @@ const trials = { ...short, churn };
 const flags = benchmark('memory-trials', 'Measures the peak memory of three servers whose state grows.')
   .option('--trials <names>', Object.keys(trials).join(', '), names(Object.keys(trials)), Object.keys(short))
   .option('--budgets <list>', 'of the servers in MiB; the last is repeated', numbers(256, 65_536), [256])
-  .option('--partitions <n>', 'number of data groups', positiveInteger, 12)
+  .option('--partitions <n>', "number of data groups, instead of the servers' default", positiveInteger)
   .option('--data-mb <n>', 'of the restart', positiveInteger, 300)
   .option('--value-bytes <n>', 'of the restart', positiveInteger, 1000)
   .option('--key-bytes <n>', 'of leased keys', positiveInteger, 1000)

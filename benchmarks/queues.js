@@ -5,6 +5,7 @@
 import path from 'node:path';
 import { benchmark, builtCheckout, names, positiveInteger } from './lib/flags.js';
 import { untilQuiet } from './lib/processes.js';
+import { slowDownSyncs, slowSyncOption } from './lib/slow-syncs.js';
 import { alternate, medians, ratios } from './lib/statistics.js';
 import { showSpread, table } from './lib/table.js';
 import {
@@ -28,7 +29,7 @@ const loads = {
   serial: {
     title: 'One job at a time',
     isQueue: true,
-    run: (side) => backlog(side, { jobs: SERIAL_JOBS, concurrency: 1 }),
+    run: (side) => backlog(side, { jobs: flags.serialJobs, concurrency: 1 }),
   },
   paced: { title: '10 jobs a second', isQueue: true, run: pacedJobs },
   set: { title: 'Lone SET', run: loneSet },
@@ -44,12 +45,15 @@ const flags = benchmark('queues', 'Measures BullMQ and lone Redis commands. Need
   .option('--other <checkout>', 'a built checkout of Kvorum to measure beside this one', builtCheckout)
   .option('--concurrency <n>', 'of each worker of the concurrent load', positiveInteger, 100)
   .option('--jobs <n>', 'in a turn of the concurrent load', positiveInteger, 5000)
+  .option('--serial-jobs <n>', 'in a turn of the serial load', positiveInteger, SERIAL_JOBS)
   .option('--backlog <n>', 'jobs that wait in the long queue of the concurrent load', positiveInteger, 100_000)
   .option('--partitions <n>', "of the cluster, instead of the servers' default", positiveInteger)
   .option('--turns <n>', 'of each side, after three to warm up', positiveInteger, 5)
+  .addOption(slowSyncOption)
   .parse()
   .opts();
 
+if (flags.slowSync) slowDownSyncs();
 const chosen = (flags.loads ?? Object.keys(loads)).map((name) => loads[name]);
 const { partitions } = flags;
 const kvorum = await kvorumStore({ partitions, hasSingleLeader: flags.singleLeader });
@@ -94,10 +98,12 @@ async function sidesOf(load) {
   if (load.isQueue) sides.push(sideOf('PostgreSQL', postgres));
   sides.push(sideOf('Kvorum', kvorum, peer));
   if (other !== undefined) sides.push(sideOf(path.basename(flags.other), other, 'Kvorum'));
-  if (load.isQueue) sides.push(sideOf('Kvorum, with a tag', kvorum, peer, '{q}'));
+  // A tag changes nothing in the default of one partition.
+  const hasTags = load.isQueue && partitions > 1;
+  if (hasTags) sides.push(sideOf('Kvorum, with a tag', kvorum, peer, '{q}'));
   if (load !== loads.concurrent) return sides;
 
-  const spread = sideOf('With a tag, workers at three nodes', kvorum, 'Kvorum, with a tag', '{r}');
+  const spread = sideOf('With a tag, workers at three nodes', kvorum, hasTags ? 'Kvorum, with a tag' : 'Kvorum', '{r}');
   const long = sideOf(`No tag, ${flags.backlog} waiting`, kvorum, 'Kvorum', 'long');
   await addJobs(long, flags.backlog);
   return [...sides, { ...spread, clients: kvorum.clients }, long];

@@ -60,10 +60,11 @@ export class Driver {
     const wireBytes = (loopbackBytes() - wireBefore) / count;
     const perOperation = (figure) => sum(used(figure)) / count;
     const [serversUs, mainThreadsUs, diskBytes] = ['cpuUs', 'mainUs', 'writtenBytes'].map(perOperation);
+    const busiestThreadUs = Math.max(...used('mainUs')) / count;
     const after = await counts();
     return {
       ...summarize(result),
-      ...{ clientUs: cpuUs / count, serversUs, mainThreadsUs, diskBytes, wireBytes, memoryBytes },
+      ...{ clientUs: cpuUs / count, serversUs, mainThreadsUs, busiestThreadUs, diskBytes, wireBytes, memoryBytes },
       perSync: count / (after.syncs - before.syncs),
       syncsPerSecond: ((after.syncs - before.syncs) / tookMs) * 1000,
       garbageShare: (after.collectedMs - before.collectedMs) / tookMs / pids.length,

@@ -26,6 +26,12 @@ const operations = {
   transaction: (client, key, value) => client.atomic().put(`{${key}}/a`, value).put(`{${key}}/b`, value).commit(),
   spanning: (client, key, value, nextKey) =>
     client.atomic().put(`${key}/a`, value).put(`${nextKey()}/b`, value).commit(),
+  transfer: (client, key, value, nextKey) =>
+    client.transaction(async (tx) => {
+      const keys = [key, keyOtherThan(key, nextKey)];
+      await Promise.all(keys.map((each) => tx.get(each)));
+      for (const each of keys) tx.put(each, value);
+    }),
   async scan(client, from) {
     for await (const entry of client.scan({ from, limit: SCAN_KEYS })) void entry;
   },
@@ -59,6 +65,11 @@ async function run(clients, { operation: name, from, keys, zipf, valueBytes, out
   // Fewer callers than clients use the clients in turn, so that every connection is used.
   let next = 0;
   return closedLoop(outstanding, during(ms), outstanding < clients.length ? () => call(next++) : call);
+}
+
+function keyOtherThan(key, nextKey) {
+  const other = nextKey();
+  return other === key ? keyOtherThan(key, nextKey) : other;
 }
 
 async function resizeClients(count) {

@@ -51,8 +51,9 @@ async function untilCaughtUp(cluster) {
 }
 
 /** Opens sessions as very many short-lived clients would, while one client goes on writing. */
-async function sessions(cluster, report, { partitions }) {
+async function sessions(cluster, report) {
   const client = await cluster.connect();
+  const partitions = client.layout.groups.length - 1;
   const socket = await openWebSocket(cluster.addresses[0], cluster.access);
   const frames = on(socket, 'message');
   let [id, answered] = [0, 0];

@@ -98,6 +98,8 @@ func closedLoop(asked load) result {
 				must(client.Txn(background).Then(clientv3.OpPut("{"+key+"}/a", value), clientv3.OpPut("{"+key+"}/b", value)).Commit())
 			case asked.Operation == "spanning":
 				must(client.Txn(background).Then(clientv3.OpPut(key+"/a", value), clientv3.OpPut(asked.key(random)+"/b", value)).Commit())
+			case asked.Operation == "transfer":
+				transfer(client, key, asked.keyOtherThan(key, random), value)
 			case asked.Operation == "put", asked.Operation == "mixed" && random.Float64() >= readShare:
 				must(client.Put(background, key, value))
 			default:
@@ -108,6 +110,20 @@ func closedLoop(asked load) result {
 	}).Wait()
 	tookMs, all := msSince(start), flatten(latencies)
 	return result{Count: len(all), TookMs: tookMs, Latencies: all}
+}
+
+// Reads both keys in one request, and writes both if neither has changed. Otherwise it starts again.
+func transfer(client *clientv3.Client, from string, to string, value string) {
+	for {
+		var unchanged []clientv3.Cmp
+		for _, read := range must(client.Txn(background).Then(clientv3.OpGet(from), clientv3.OpGet(to)).Commit()).Responses {
+			found := read.GetResponseRange().Kvs[0]
+			unchanged = append(unchanged, clientv3.Compare(clientv3.ModRevision(string(found.Key)), "=", found.ModRevision))
+		}
+		if must(client.Txn(background).If(unchanged...).Then(clientv3.OpPut(from, value), clientv3.OpPut(to, value)).Commit()).Succeeded {
+			return
+		}
+	}
 }
 
 // The first client writes, and every watcher must get every put. With a rate, puts start on schedule and each event is timed; otherwise
@@ -199,6 +215,14 @@ func (asked load) key(random *rand.Rand) string {
 		return fmt.Sprint("key-", int(math.Pow(float64(asked.Keys), random.Float64()))-1)
 	}
 	return fmt.Sprint("key-", random.Intn(asked.Keys))
+}
+
+func (asked load) keyOtherThan(key string, random *rand.Rand) string {
+	for {
+		if other := asked.key(random); other != key {
+			return other
+		}
+	}
 }
 
 // Calls `each` with every number below `count`, with `outstanding` calls in flight.
