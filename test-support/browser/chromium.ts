@@ -3,11 +3,20 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { Browser, Page } from 'puppeteer-core';
+import type { Browser, LaunchOptions, Page } from 'puppeteer-core';
 import { launch } from 'puppeteer-core';
 import { describe } from 'vitest';
 
-export const CHROMIUM = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
+const CHROMIUM = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
+/** A time by which a page must have done what a test waits for; a bound on hanging, not a measurement. */
+const DEADLINE_MS = 60_000;
+/** Chromium renders parts of its own window as web pages, which takes a third of a short test's CPU time. */
+const WINDOW_FEATURES = ['InitialWebUI', 'WebUIOmniboxPopup', 'WebUIOmniboxAimPopup', 'WebUIReloadButton'];
+
+export function launchChromium({ args = [], ...options }: LaunchOptions = {}): Promise<Browser> {
+  const flags = ['--no-sandbox', '--disable-gpu', `--disable-features=${WINDOW_FEATURES.join()}`, ...args];
+  return launch({ executablePath: CHROMIUM, args: flags, timeout: DEADLINE_MS, ...options });
+}
 
 /** Tests in a browser: without one they are skipped, and say so, on a developer's machine, and fail in CI. */
 export function describePage(name: string, tests: () => void): void {
@@ -24,9 +33,6 @@ export async function blockStorage(page: Page): Promise<void> {
   await page.evaluateOnNewDocument(`for (const name of ['localStorage', 'sessionStorage'])
     Object.defineProperty(window, name, { get() { throw new DOMException('Access is denied', 'SecurityError'); } })`);
 }
-
-/** A time by which a page must have done what a test waits for; a bound on hanging, not a measurement. */
-const DEADLINE_MS = 60_000;
 
 export interface Figures {
   readonly messages: number;
@@ -50,7 +56,7 @@ export class ReportBrowser {
   }
 
   static async launch(): Promise<ReportBrowser> {
-    return new ReportBrowser(await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'], timeout: DEADLINE_MS }));
+    return new ReportBrowser(await launchChromium());
   }
 
   async open(html: string, width = 1280): Promise<ReportPage> {

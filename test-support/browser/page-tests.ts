@@ -8,12 +8,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import { launch } from 'puppeteer-core';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { lessons } from '../../simulations/src/playground/lessons.ts';
 import { readLink, writeLink } from '../../simulations/src/playground/link.ts';
 import { RELEASE } from '../../simulations/src/playground/release.ts';
-import { CHROMIUM } from './chromium.ts';
+import { launchChromium } from './chromium.ts';
 import { randomRun } from './random-run.ts';
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
@@ -61,7 +60,7 @@ export function testPlayground(program: string): void {
   let browser;
   beforeAll(async () => {
     await kvorum('playground', '--out', file);
-    browser = await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'], timeout: LONG.timeout });
+    browser = await launchChromium({ timeout: LONG.timeout });
   }, LONG.timeout);
   afterAll(async () => {
     await browser?.close();

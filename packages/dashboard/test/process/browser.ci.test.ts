@@ -8,9 +8,9 @@ import { createRequire } from 'node:module';
 import type { Client, TokenRequest } from '@kvorum/client';
 import { recordBackup } from '@kvorum/client/internal';
 import type { Browser, Page } from 'puppeteer-core';
-import { launch } from 'puppeteer-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { blockStorage, CHROMIUM, describePage } from '@kvorum/test-support/browser/chromium';
+import { blockStorage, describePage, launchChromium } from '@kvorum/test-support/browser/chromium';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { sharedBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 
@@ -57,13 +57,13 @@ describePage('the dashboard', () => {
   }
 
   /**
-   * Types over the selected text. Puppeteer's `fill` clears a field without an input event, so a render can restore the
-   * old text.
+   * Replaces the text with one input event, because the page renders after each. Puppeteer's `fill` clears a field
+   * without an input event, so a render can restore the old text.
    */
   async function fill(selector: string, text: string): Promise<void> {
     await focus(selector);
     await page.evaluate('document.activeElement.select()');
-    await page.keyboard.type(text);
+    await page.keyboard.sendCharacter(text);
   }
 
   async function signIn(token: string): Promise<void> {
@@ -77,7 +77,7 @@ describePage('the dashboard', () => {
 
   async function expectAccessible(): Promise<void> {
     await page.evaluate(`window.axe ?? (() => { ${AXE} })()`);
-    for (const theme of ['dark', 'light']) {
+    for (const theme of sampleOf(['dark', 'light'], 2)) {
       await page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value: theme }]);
       await page.waitForSelector(`html[data-theme=${theme}]`);
       const violations =
@@ -90,7 +90,7 @@ describePage('the dashboard', () => {
 
   beforeAll(async () => {
     // The test's own CA has signed the servers' certificate.
-    const launching = launch({ executablePath: CHROMIUM, args: ['--no-sandbox'], acceptInsecureCerts: true });
+    const launching = launchChromium({ acceptInsecureCerts: true });
     [browser, cluster] = await Promise.all([launching, Cluster.form(bench, 3, { partitions: 3, mode: 'secured' })]);
     client = await cluster.connectWith(cluster.security.adminToken);
     origin = `https://${cluster.endpoints[0]}`;

@@ -4,9 +4,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { launch } from 'puppeteer-core';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { CHROMIUM, describePage } from '@kvorum/test-support/browser/chromium';
+import { describePage, launchChromium } from '@kvorum/test-support/browser/chromium';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 
@@ -15,7 +14,7 @@ const KVORUM = fileURLToPath(new URL('../../bin/kvorum.js', import.meta.url));
 describePage('in a browser', () => {
   let browser;
   beforeAll(async () => {
-    browser = await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'], timeout: WAIT_MS_MAX });
+    browser = await launchChromium({ timeout: WAIT_MS_MAX });
   });
   afterAll(() => browser?.close());
 

@@ -5,9 +5,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Browser, Page } from 'puppeteer-core';
-import { launch } from 'puppeteer-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { CHROMIUM, describePage } from '@kvorum/test-support/browser/chromium';
+import { describePage, launchChromium } from '@kvorum/test-support/browser/chromium';
 import { read, root, run } from './project.ts';
 
 const BASE = '/some/path/';
@@ -24,7 +23,7 @@ describePage('the site', () => {
     await run(root, 'npm', ['run', 'site', '--', '--base', BASE]);
     server = spawn(process.execPath, [path.join(SCRIPTS, 'serve.js')]);
     [url] = /http:\/\/127\.0\.0\.1:\d+\S+/.exec(String(await once(server.stdout, 'data')));
-    browser = await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+    browser = await launchChromium();
   });
   afterAll(async () => {
     server?.kill();

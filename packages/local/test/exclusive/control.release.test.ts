@@ -9,9 +9,8 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { connect } from '@kvorum/client';
-import { launch } from 'puppeteer-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { blockStorage, CHROMIUM, describePage } from '@kvorum/test-support/browser/chromium';
+import { blockStorage, describePage, launchChromium } from '@kvorum/test-support/browser/chromium';
 import { isPosix } from '@kvorum/test-support/servers/platform';
 import { LOAD_PREFIX } from '../../src/control/demo-load.ts';
 import type { ControlState } from '../../src/control/protocol.ts';
@@ -143,7 +142,7 @@ describe.runIf(isPosix)('the dashboard of kvorum local', () => {
 
   describePage('the control panel', () => {
     test('works once it has the token, which leaves the address bar and survives a reload', async () => {
-      const browser = await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+      const browser = await launchChromium();
       onTestFinished(() => browser.close());
       const page = await browser.newPage();
       page.setDefaultTimeout(WAIT.timeout);
@@ -163,7 +162,7 @@ describe.runIf(isPosix)('the dashboard of kvorum local', () => {
     });
 
     test('works when storage is blocked', async () => {
-      const browser = await launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+      const browser = await launchChromium();
       onTestFinished(() => browser.close());
       const page = await browser.newPage();
       await blockStorage(page);

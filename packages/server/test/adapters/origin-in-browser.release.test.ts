@@ -6,10 +6,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { CLIENT_PATH, CLIENT_SUBPROTOCOL } from '@kvorum/common';
 import type { Browser, Page } from 'puppeteer-core';
-import { launch } from 'puppeteer-core';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { CHROMIUM, describePage } from '@kvorum/test-support/browser/chromium';
+import { describePage, launchChromium } from '@kvorum/test-support/browser/chromium';
 import type { WebServer } from '../../src/adapters/http/web-server.ts';
 import { listen } from '../../src/adapters/http/web-server.ts';
 import type { FakeNode } from './web-handlers.ts';
@@ -26,8 +25,7 @@ describePage('pages in a browser', () => {
   let console_: string[];
 
   beforeAll(async () => {
-    const args = ['--no-sandbox', '--host-resolver-rules=MAP evil.example 127.0.0.1'];
-    browser = await launch({ executablePath: CHROMIUM, args });
+    browser = await launchChromium({ args: ['--host-resolver-rules=MAP evil.example 127.0.0.1'] });
   }, START_MS_MAX);
   afterAll(() => browser.close());
 
