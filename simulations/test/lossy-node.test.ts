@@ -27,7 +27,7 @@ function shunned(world: World): number[] {
   );
 }
 
-it('a node that loses packets leaves the load balancer until the loss ends', () => {
+it('a node that loses packets leaves the load balancer until the loss ends', { tags: 'release' }, () => {
   const world = started();
   losePackets(world, 0, [1, 2]);
   world.runFor(20_000);

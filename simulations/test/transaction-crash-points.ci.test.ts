@@ -38,7 +38,7 @@ describe.each([
 ])('a crash of $name during a large transaction', ({ story, stride }) => {
   // The moves take thousands of points, over which the steps of the transaction repeat.
   const points = distinctPoints(crashPointsOf(SEED, story)).filter((_, place) => place % stride === 0);
-  const chosen = sampleOf(thinned(points, 64), 3);
+  const chosen = sampleOf(thinned(points, 64), 6);
 
   it.each(inPortions(chosen))('applies all parts or none, and leaves nothing: from point $first on', ({ portion }) => {
     expect(failuresAt(SEED, portion, story)).toEqual([]);

@@ -4,6 +4,7 @@ import { KvorumError, settingsWith } from '@kvorum/common';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { frame } from '@kvorum/test-support/redis/resp-client';
 import { runBatch } from '../src/execution/run-batch.ts';
@@ -118,20 +119,25 @@ it('sends a reply that is larger than the buffers', async () => {
   expect(await redis.call('mget', 'part', 'part', 'part', 'part')).toHaveLength(2_000_048);
 });
 
-it.each([
+const LARGE_READS = [
   ['get', 'page'],
   ['eval', "return string.rep('x', 900000)", 0],
-])('a burst of %s from clients that read nothing stays within the buffers', async (...words) => {
-  await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
-  await using gateway = await serveRedis(cluster, { redisBufferedBytesMax: 8 * MIB, redisResultBytesMax: 2 * MIB });
-  using reader = await gateway.open();
-  await reader.call('set', 'page', 'x'.repeat(900_000));
-  expect((await reader.call(...words)).slice(0, 200)).toMatch(/^\$900000/);
-  const stalled = await Promise.all(Array.from({ length: 6 }, () => gateway.open()));
-  onTestFinished(() => stalled.forEach(({ socket }) => socket.destroy()));
-  for (const { socket } of stalled) socket.pause().write(frame(words).repeat(20));
-  const closed = (reason: string) => gateway.metrics.value('redis_connections_closed_total', { reason }) ?? 0;
-  await expect.poll(() => closed('stalled') + closed('memory'), { timeout: 20_000 }).toBeGreaterThan(0);
-  expect(await reader.call(...words)).toHaveLength(900_011);
-  expect(closed('memory')).toBe(0);
-});
+];
+
+it.each(sampleOf(LARGE_READS, 2))(
+  'a burst of %s from clients that read nothing stays within the buffers',
+  async (...words) => {
+    await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
+    await using gateway = await serveRedis(cluster, { redisBufferedBytesMax: 8 * MIB, redisResultBytesMax: 2 * MIB });
+    using reader = await gateway.open();
+    await reader.call('set', 'page', 'x'.repeat(900_000));
+    expect((await reader.call(...words)).slice(0, 200)).toMatch(/^\$900000/);
+    const stalled = await Promise.all(Array.from({ length: 6 }, () => gateway.open()));
+    onTestFinished(() => stalled.forEach(({ socket }) => socket.destroy()));
+    for (const { socket } of stalled) socket.pause().write(frame(words).repeat(20));
+    const closed = (reason: string) => gateway.metrics.value('redis_connections_closed_total', { reason }) ?? 0;
+    await expect.poll(() => closed('stalled') + closed('memory'), { timeout: 20_000 }).toBeGreaterThan(0);
+    expect(await reader.call(...words)).toHaveLength(900_011);
+    expect(closed('memory')).toBe(0);
+  },
+);

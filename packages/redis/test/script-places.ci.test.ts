@@ -1,5 +1,6 @@
 /** The event loop and the thread give a script the same replies, errors and writes. */
 import { expect, it } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { isHiddenKey } from '../src/data/names.ts';
 import { decodeLink } from '../src/data/value.ts';
 import type { Outcome } from '../src/execution/run-batch.ts';
@@ -33,7 +34,7 @@ async function compare(places: ScriptPlaces, commands: readonly Words[], protoco
   return inThread;
 }
 
-it.each([1, 2])('random commands in scripts agree, with seed %i', async (seed) => {
+it.each(sampleOf([1, 2], 2))('random commands in scripts agree, with seed %i', async (seed) => {
   const places = new ScriptPlaces();
   const random = new RandomCommands(seed);
   for (let round = 0; round < 150; round += 1) {

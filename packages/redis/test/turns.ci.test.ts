@@ -56,7 +56,7 @@ it('a job from a backlog takes at most 12 turns', async () => {
   expect(await turnsPer(nextJob)).toBeLessThanOrEqual(12);
 });
 
-it('a job that finds its worker waiting takes at most 78 turns', async () => {
+it('a job that finds its worker waiting takes at most 78 turns', { tags: 'release' }, async () => {
   const { turnsPer, startWorker } = start();
   const { queue, worker } = startWorker(5);
   void worker.run();

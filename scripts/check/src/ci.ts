@@ -16,11 +16,10 @@ import { print, runStep, summaryOf } from './step.ts';
  * get it: V8 rejects a code cache made with other flags.
  */
 const LARGE_YOUNG_GENERATION = { NODE_OPTIONS: `--max-semi-space-size=64 ${process.env['NODE_OPTIONS'] ?? ''}` };
+/** The release check runs these and all other scenarios, with more seeds. */
 const SCENARIOS = [
   'chaos-3',
-  'chaos-5',
   'chaos-limits',
-  'chaos-quotas',
   'chaos-coordination',
   'chaos-transactions',
   'chaos-splits',

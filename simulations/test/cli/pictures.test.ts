@@ -31,17 +31,21 @@ const broken: Scenario = {
   },
 };
 
-it.each([scenario, broken])("writes the report and the ShiViz log without changing the run's trace hash", (drawn) => {
-  const folder = mkdtempSync(join(tmpdir(), 'pictures-'));
-  try {
-    const options = { seed: 3, seconds: 1, without: [7] };
-    const files = { report: join(folder, 'run.html'), shiviz: join(folder, 'run.log') };
-    const { traceHash, written, problems } = writePictures(drawn, options, 'abc1234', files);
-    expect(traceHash).toBe(runScenario(drawn, options).traceHash);
-    expect([written, problems]).toEqual([[files.report, files.shiviz], []]);
-    expect(readFileSync(files.report, 'utf8')).toContain('--scenario short --seed 3 --without 7 --trace');
-    expect(readFileSync(files.shiviz, 'utf8')).toContain('n1');
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
-});
+it.each([scenario, broken])(
+  "writes the report and the ShiViz log without changing the run's trace hash",
+  { tags: 'release' },
+  (drawn) => {
+    const folder = mkdtempSync(join(tmpdir(), 'pictures-'));
+    try {
+      const options = { seed: 3, seconds: 1, without: [7] };
+      const files = { report: join(folder, 'run.html'), shiviz: join(folder, 'run.log') };
+      const { traceHash, written, problems } = writePictures(drawn, options, 'abc1234', files);
+      expect(traceHash).toBe(runScenario(drawn, options).traceHash);
+      expect([written, problems]).toEqual([[files.report, files.shiviz], []]);
+      expect(readFileSync(files.report, 'utf8')).toContain('--scenario short --seed 3 --without 7 --trace');
+      expect(readFileSync(files.shiviz, 'utf8')).toContain('n1');
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
+  },
+);

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { writeComparison } from '@kvorum/report';
 import { describePage, open, ReportBrowser } from '@kvorum/test-support/browser/chromium';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { besideEachOther, recordFault } from '../../src/lab/side-by-side.ts';
 import { leaderChange } from './sample-recordings.ts';
 
@@ -24,25 +25,28 @@ describePage('the page of two runs', () => {
   }, 60_000);
   afterAll(() => browser?.close());
 
-  it.each([1280, 1920])('shows Raft and Sequence Paxos at one time, beside each other, in %i pixels', async (width) => {
-    const page = await open(browser, constrained, width);
-    expect([page.complaints, page.requests]).toEqual([[], []]);
-    const text = await page.text('body');
-    for (const part of [
-      'No progress: no write is acknowledged for 2.0 s',
-      'Available: the longest write outage is',
-      'AppendEntries in Raft',
-    ])
-      expect(text).toContain(part);
-    const [left, right] = [await page.box('diagram-0'), await page.box('diagram-1')];
-    expect(left.y).toBe(right.y);
-    expect(left.x + left.width).toBeLessThan(right.x);
-    expect(right.x + right.width).toBeLessThanOrEqual(width);
-    expect(await page.ask('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width);
-    await page.close();
-  });
+  it.each(sampleOf([1280, 1920], 2))(
+    'shows Raft and Sequence Paxos at one time, beside each other, in %i pixels',
+    async (width) => {
+      const page = await open(browser, constrained, width);
+      expect([page.complaints, page.requests]).toEqual([[], []]);
+      const text = await page.text('body');
+      for (const part of [
+        'No progress: no write is acknowledged for 2.0 s',
+        'Available: the longest write outage is',
+        'AppendEntries in Raft',
+      ])
+        expect(text).toContain(part);
+      const [left, right] = [await page.box('diagram-0'), await page.box('diagram-1')];
+      expect(left.y).toBe(right.y);
+      expect(left.x + left.width).toBeLessThan(right.x);
+      expect(right.x + right.width).toBeLessThanOrEqual(width);
+      expect(await page.ask('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width);
+      await page.close();
+    },
+  );
 
-  it('zooms both diagrams together, and plays on the space key', async () => {
+  it('zooms both diagrams together, and plays on the space key', { tags: 'release' }, async () => {
     const page = await open(browser, html);
     expect([page.complaints, page.requests]).toEqual([[], []]);
     expect(await page.ask('document.images.length')).toBe(0);

@@ -97,20 +97,24 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('shows the first decision close up, also one that takes several times as long as phase 1', async () => {
-    const recording = leaderChange();
-    const decidedUs = 508_000;
-    const decisions = recording.decisions.map((one) =>
-      one.process === 2 && one.index === 31 ? { ...one, atUs: decidedUs } : one,
-    );
-    const page = await open(browser, writeReport({ ...recording, decisions }));
-    const { fromUs, toUs } = await page.ask<{ fromUs: number; toUs: number }>('kvorumReport.closeUp()');
-    expect(fromUs).toBeLessThan(500_000);
-    expect(toUs).toBeGreaterThan(decidedUs + 500);
-    await page.close();
-  });
+  it(
+    'shows the first decision close up, also one that takes several times as long as phase 1',
+    { tags: 'release' },
+    async () => {
+      const recording = leaderChange();
+      const decidedUs = 508_000;
+      const decisions = recording.decisions.map((one) =>
+        one.process === 2 && one.index === 31 ? { ...one, atUs: decidedUs } : one,
+      );
+      const page = await open(browser, writeReport({ ...recording, decisions }));
+      const { fromUs, toUs } = await page.ask<{ fromUs: number; toUs: number }>('kvorumReport.closeUp()');
+      expect(fromUs).toBeLessThan(500_000);
+      expect(toUs).toBeGreaterThan(decidedUs + 500);
+      await page.close();
+    },
+  );
 
-  it('shows no election of another group close up', async () => {
+  it('shows no election of another group close up', { tags: 'release' }, async () => {
     const page = await open(browser, writeReport(leaderChange()));
     await page.show({ fromUs: 400_000, toUs: 600_000 });
     await page.page.select('#group', '2');
@@ -119,16 +123,20 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it("fits the election's narrative without scrolling, and shows log lines on request", async () => {
-    const page = await open(browser, writeReport(leaderChange({ calls: [put(1, [30_000, 40_000], 'a', 1)] })));
-    expect(await page.text('#story')).not.toContain('is suspected');
-    const hidden = `(({ scrollHeight, clientHeight }) => scrollHeight - clientHeight)(document.getElementById('story'))`;
-    expect(await page.ask(hidden)).toBeLessThanOrEqual(1);
-    await page.page.click('#log');
-    await page.drawn();
-    expect(await page.text('#story')).toContain('n3: n1 is suspected');
-    await page.close();
-  });
+  it(
+    "fits the election's narrative without scrolling, and shows log lines on request",
+    { tags: 'release' },
+    async () => {
+      const page = await open(browser, writeReport(leaderChange({ calls: [put(1, [30_000, 40_000], 'a', 1)] })));
+      expect(await page.text('#story')).not.toContain('is suspected');
+      const hidden = `(({ scrollHeight, clientHeight }) => scrollHeight - clientHeight)(document.getElementById('story'))`;
+      expect(await page.ask(hidden)).toBeLessThanOrEqual(1);
+      await page.page.click('#log');
+      await page.drawn();
+      expect(await page.text('#story')).toContain('n3: n1 is suspected');
+      await page.close();
+    },
+  );
 
   it(
     'handles shortcuts after a control was clicked, and shows the time under the pointer',
@@ -173,7 +181,7 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('ends a lost message at the line of its receiver', async () => {
+  it('ends a lost message at the line of its receiver', { tags: 'release' }, async () => {
     const page = await open(browser, writeReport(leaderChange({ calls: [put(1, [30_000, 40_000], 'a', 1)] })));
     await page.ask(WATCH_CROSSES);
     await page.show({ fromUs: 490_000, toUs: 510_000 });
@@ -184,7 +192,7 @@ describePage('the report page', () => {
     await page.close();
   });
 
-  it('shows each group of a node that leads several in the strip of the whole run', async () => {
+  it('shows each group of a node that leads several in the strip of the whole run', { tags: 'release' }, async () => {
     const page = await open(browser, writeReport(leaderChange()));
     await page.page.select('#group', '-1');
     await page.drawn();

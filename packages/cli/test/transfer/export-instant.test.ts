@@ -42,7 +42,7 @@ test('an export shows no half of a transaction, unless it has --no-snapshot', as
   expect(await exportAround(client, () => renew(client), '--no-snapshot')).toMatchObject({ values: ['old', 'new'] });
 });
 
-test('an export outlasts a reader that stalls for longer than a snapshot may idle', async () => {
+test('an export outlasts a reader that stalls for longer than a snapshot may idle', { tags: 'release' }, async () => {
   const { client } = await newCluster();
   const stall = () => renew(client).then(() => skip(advance(90_000)));
   expect(await exportAround(client, stall)).toMatchObject({ status: 0, values: ['old', 'old'] });

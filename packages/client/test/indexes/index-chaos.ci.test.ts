@@ -1,16 +1,19 @@
-/** The first seeds of the index scenario: one in CI, and ten for a release and for the mutants. */
+/** The first seeds of the index scenario: one of every other load in CI, and ten of each load otherwise. */
 import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { expect, it } from 'vitest';
 import { loads } from './chaos/loads.ts';
 import { runIndexChaos } from './chaos/scenario.ts';
 
 // The seeds of a load share one test, because a mutant names a single test.
-it.each(loads.map((load) => [load.name, load] as const))('indexes keep their invariants: %s', async (_, load) => {
-  for (const seed of sampleOf(seedsUpTo(10), 10)) {
-    const { failure } = await runIndexChaos(load, seed);
-    expect(failure, failure).toBeUndefined();
-  }
-});
+it.each(sampleOf(loads, 2).map((load) => [load.name, load] as const))(
+  'indexes keep their invariants: %s',
+  async (_, load) => {
+    for (const seed of sampleOf(seedsUpTo(10), 10)) {
+      const { failure } = await runIndexChaos(load, seed);
+      expect(failure, failure).toBeUndefined();
+    }
+  },
+);
 
 it('a seed determines the trace', { tags: 'release' }, async () => {
   for (const load of loads) expect(await runIndexChaos(load, 2)).toEqual(await runIndexChaos(load, 2));

@@ -9,6 +9,7 @@ import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { Release } from '@kvorum/test-support/servers/release';
 import { Workers } from '@kvorum/test-support/servers/workers';
 import { beforeAll, expect, it } from 'vitest';
+import { runsOf } from '@kvorum/test-support/sample';
 import type { BucketEntry, IndexedBucket, KvorumError } from '../../src/index.ts';
 
 interface User {
@@ -21,7 +22,7 @@ type Found = BucketEntry<User>;
 
 const RECORDS = 40;
 /** The rounds before, during and after the outage. In each, every worker takes at least two steps. */
-const ROUNDS = 5;
+const ROUNDS = runsOf(6);
 const COUNTS = { email: 59, handle: 23, team: 3 };
 const email = { unique: true, key: (user: User) => user.email };
 const handle = { unique: true, key: (user: User) => user.handle };

@@ -183,7 +183,7 @@ it.concurrent('keeps the credit in directories of format 11, and counts the down
   expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('11\n');
 });
 
-it.concurrent.for(['directories', 'backup', 'salvage'])(
+it.concurrent.for(sampleOf(['directories', 'salvage', 'backup'], 2))(
   'finds the unsettled records in the %s of format 11',
   async (source, { at, cwd }) => {
     extract('format-11-indexes', source === 'directories' ? at('.') : cwd);
@@ -362,22 +362,26 @@ describe.concurrent('the data of release bef07cfe', () => {
   });
 });
 
-it.concurrent.for(['directories', 'backup'])('opens the %s of release 6a8b7657', async (source, { cwd, at }) => {
-  if (source === 'directories') {
-    extract('6a8b7657-killed', cwd);
-    for (const place of [0, 1, 2]) renameSync(path.join(cwd, `d2510${place}`), at(`n${place + 1}`));
-  }
-  const prepare = async (client: Client): Promise<void> => {
-    if (source === 'backup')
-      await client.restore(() => createReadStream(fixturePath('6a8b7657.backup')), { restartTtls: true });
-    else expect(await client.cluster.finalize()).toEqual({ clusterVersion: 8, changed: true });
-  };
-  const values = valuesOf(await served(at('.'), { prepare }));
-  for (let i = 0; i < 3000; i += 1) {
-    const key = [`k${i}`, `{u${i % 7}}/${i}`, Uint8Array.of(255, 0, i >> 8, i & 255)][i % 3] ?? '';
-    const value = i % 10 === 0 ? undefined : hex(Uint8Array.of(0, 254, i >> 8, i & 255));
-    expect(values.get(hex(Buffer.from(key)))).toBe(value);
-  }
-  for (let i = 0; i < 40; i += 1)
-    expect(values.get(hex(Buffer.from(`large/${i}`)))).toBe(hex(Buffer.alloc(3000 + i * 1000, `${i},`)));
-});
+it.concurrent.for(['directories', 'backup'])(
+  'opens the %s of release 6a8b7657',
+  { tags: 'release' },
+  async (source, { cwd, at }) => {
+    if (source === 'directories') {
+      extract('6a8b7657-killed', cwd);
+      for (const place of [0, 1, 2]) renameSync(path.join(cwd, `d2510${place}`), at(`n${place + 1}`));
+    }
+    const prepare = async (client: Client): Promise<void> => {
+      if (source === 'backup')
+        await client.restore(() => createReadStream(fixturePath('6a8b7657.backup')), { restartTtls: true });
+      else expect(await client.cluster.finalize()).toEqual({ clusterVersion: 8, changed: true });
+    };
+    const values = valuesOf(await served(at('.'), { prepare }));
+    for (let i = 0; i < 3000; i += 1) {
+      const key = [`k${i}`, `{u${i % 7}}/${i}`, Uint8Array.of(255, 0, i >> 8, i & 255)][i % 3] ?? '';
+      const value = i % 10 === 0 ? undefined : hex(Uint8Array.of(0, 254, i >> 8, i & 255));
+      expect(values.get(hex(Buffer.from(key)))).toBe(value);
+    }
+    for (let i = 0; i < 40; i += 1)
+      expect(values.get(hex(Buffer.from(`large/${i}`)))).toBe(hex(Buffer.alloc(3000 + i * 1000, `${i},`)));
+  },
+);

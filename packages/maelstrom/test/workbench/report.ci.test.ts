@@ -2,6 +2,7 @@
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describePage, open, ReportBrowser } from '@kvorum/test-support/browser/chromium';
+import { sampleOf } from '@kvorum/test-support/sample';
 import type { MaelstromNode } from '../../src/index.ts';
 import { loadProgram } from '../../src/programs/index.ts';
 import { describe as textOfOperation, firstTimeIn } from '../../src/workbench/history.ts';
@@ -123,14 +124,17 @@ describePage('the page of a run without elections', () => {
   }, 60_000);
   afterAll(() => browser?.close());
 
-  it.each(['broadcast', 'lin-kv'])('opens without browser errors and does not mention elections: %s', async (name) => {
-    const page = await open(browser, await pageOf(name, await loadProgram(name, [])));
-    expect(page.complaints).toEqual([]);
-    const seen = await page.ask<string>('document.body.innerText');
-    expect(seen).toContain('Between nodes, or to a service');
-    expect(seen).not.toMatch(/election|ballot|leader|group|heartbeat/i);
-    expect(seen.includes('Operations on one key')).toBe(name === 'lin-kv');
-    expect((await page.figures()).arrows).toBeGreaterThan(10);
-    await page.close();
-  });
+  it.each(sampleOf(['lin-kv', 'broadcast'], 2))(
+    'opens without browser errors and does not mention elections: %s',
+    async (name) => {
+      const page = await open(browser, await pageOf(name, await loadProgram(name, [])));
+      expect(page.complaints).toEqual([]);
+      const seen = await page.ask<string>('document.body.innerText');
+      expect(seen).toContain('Between nodes, or to a service');
+      expect(seen).not.toMatch(/election|ballot|leader|group|heartbeat/i);
+      expect(seen.includes('Operations on one key')).toBe(name === 'lin-kv');
+      expect((await page.figures()).arrows).toBeGreaterThan(10);
+      await page.close();
+    },
+  );
 });

@@ -30,7 +30,7 @@ import { DATABASES, GRAMMAR, KEYS, mayBlock, RandomCommands } from '../support/r
 import { hasRedisServer, startRedisServer } from '../support/redis-server.ts';
 
 const COMMANDS_PER_SEED = 500;
-const seeds = sampleOf(thinned(seedsUpTo(40), 5), 4);
+const seeds = sampleOf(thinned(seedsUpTo(40), 5), 8);
 const collections = sampleOf(
   pairsOf(seedsUpTo(3), pairsOf(TYPES, SHAPES)).map(([seed, [type, shape]]) => ({ seed, type, shape })),
   2,

@@ -2,7 +2,7 @@
 import { startTestCluster } from '@kvorum/testing/cluster';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
-import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
+import { completeOr, sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { partsOf } from '../support/comparable-reply.ts';
 import { GeoCommands, PLACES, POINTS, RESULT } from '../support/geo-commands.ts';
 import type { Words } from '../support/random-commands.ts';
@@ -10,12 +10,13 @@ import { hasRedisServer, startRedisServer } from '../support/redis-server.ts';
 
 const COMMANDS_PER_RUN = 200;
 const PAGED_POINTS = 200;
-const runs = seedsUpTo(completeOr(10, 1)).flatMap((round) =>
+const allRuns = seedsUpTo(completeOr(10, 1)).flatMap((round) =>
   PLACES.flatMap((place, at) => [
     { seed: 100 * round + at, place, points: 20 },
     { seed: 100 * round + at + 1, place, points: PAGED_POINTS },
   ]),
 );
+const runs = sampleOf(allRuns, 3);
 
 const textOf = (bulk: string): string => bulk.split('\r\n')[1];
 /** The sines of V8 and of the C library can differ in the last bit, which shows in a distance with many digits. */

@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { chownSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { copyData } from '@kvorum/test-support/fixture';
 import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
@@ -98,13 +99,17 @@ describe('damaged', () => {
     expect(server.output).toMatch(/the segments of the log in \S+ are missing/);
   });
 
-  it('by the loss of its node records: the node stops instead of starting as a new node', async () => {
-    const cluster = template.copyTo(testBench());
-    const { directory } = cluster.node(0);
-    rmSync(path.join(directory, 'records'), { recursive: true });
-    const server = await expectStop(cluster, directory);
-    expect(server.output).toMatch(/the log in \S+ contains writes, but the node records do not refer to it/);
-  });
+  it(
+    'by the loss of its node records: the node stops instead of starting as a new node',
+    { tags: 'release' },
+    async () => {
+      const cluster = template.copyTo(testBench());
+      const { directory } = cluster.node(0);
+      rmSync(path.join(directory, 'records'), { recursive: true });
+      const server = await expectStop(cluster, directory);
+      expect(server.output).toMatch(/the log in \S+ contains writes, but the node records do not refer to it/);
+    },
+  );
 
   it('in the state, in the applied index: the node stops', async () => {
     const cluster = template.copyTo(testBench());
@@ -131,15 +136,18 @@ describe('damaged', () => {
     expect(server.output).not.toContain('internal error');
   });
 
-  it.each([SEGMENT, 'records/journal-', 'state/journal-'])('by truncating %s: the node stops', async (name) => {
-    const cluster = template.copyTo(testBench());
-    const { directory } = cluster.node(0);
-    const file = fileIn(directory, name);
-    truncateSync(file, Math.floor(statSync(file).size / 2));
-    await expectStop(cluster, directory);
-  });
+  it.each(sampleOf([SEGMENT, 'records/journal-', 'state/journal-'], 3))(
+    'by truncating %s: the node stops',
+    async (name) => {
+      const cluster = template.copyTo(testBench());
+      const { directory } = cluster.node(0);
+      const file = fileIn(directory, name);
+      truncateSync(file, Math.floor(statSync(file).size / 2));
+      await expectStop(cluster, directory);
+    },
+  );
 
-  it("by swapping in another node's state: the node stops", async () => {
+  it("by swapping in another node's state: the node stops", { tags: 'release' }, async () => {
     const cluster = template.copyTo(testBench());
     const foreign = await stoppedCluster(testBench(), 'SIGTERM');
     const { directory } = cluster.node(0);
@@ -149,12 +157,15 @@ describe('damaged', () => {
     expect(server.output).toMatch(/the state in \S+ belongs to another node or another point in time/);
   });
 
-  it.each([SEGMENT, 'records/journal-', 'state/journal-'])('by overwriting %s: the node stops', async (name) => {
-    const cluster = template.copyTo(testBench());
-    const { directory } = cluster.node(0);
-    writeFileSync(fileIn(directory, name), Buffer.alloc(65536, 'no database '));
-    await expectStop(cluster, directory);
-  });
+  it.each(sampleOf(['records/journal-', SEGMENT, 'state/journal-'], 2))(
+    'by overwriting %s: the node stops',
+    async (name) => {
+      const cluster = template.copyTo(testBench());
+      const { directory } = cluster.node(0);
+      writeFileSync(fileIn(directory, name), Buffer.alloc(65536, 'no database '));
+      await expectStop(cluster, directory);
+    },
+  );
 });
 
 /** Returns what it says. */

@@ -145,7 +145,7 @@ export const indexBugs = [
     'claim-trusts-first-read',
     'A claim relies on its first read of the entry, although a newer mark has come.',
     {
-      file: 'packages/client/test/indexes/covering-writes.test.ts',
+      file: 'packages/client/test/indexes/covering-writes.ci.test.ts',
       title: 'refuses a value whose holder is repaired, and loses its entry again, during the settling',
     },
     ['LookUp.catchUpDuring', '!this.#hasMetNewMarks', 'true'],
