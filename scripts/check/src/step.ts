@@ -23,6 +23,9 @@ export interface Result {
   readonly output: string;
 }
 
+/** An error outside any test, with the start of its stack. Vitest fails the run for it, although every test passed. */
+const UNHANDLED_ERROR = /^⎯+ (?:Uncaught Exception|Unhandled Rejection|Unhandled Error) ⎯+(?:\n.*){1,16}/gm;
+
 /** Runs a step to its end. `onLine` gets each line of the output as it arrives. */
 export async function runStep(step: Step, onLine?: (line: string) => void): Promise<Result> {
   const startedMs = performance.now();
@@ -55,7 +58,7 @@ export function summaryOf({ name, passed, seconds, output }: Result): string {
   if (passed) return line;
   // The compatibility check expects some tests to fail, and names the others.
   const failures = output.match(/^ UNEXPECTED .*\n.*/gm) ?? output.match(/^ (?:FAIL|OVER BUDGET) .*(?:\n.*)?/gm);
-  const tests = failures?.slice(0, 6);
+  const tests = (failures ?? output.match(UNHANDLED_ERROR))?.slice(0, 6);
   const details = tests?.flatMap((text) => text.split('\n')) ?? output.trimEnd().split('\n').slice(-12);
   return [line, ...details.map((detail) => `    ${detail.slice(0, 200)}`)].join('\n');
 }
