@@ -195,13 +195,21 @@ describe('a connection URL', () => {
     ['kvorum://db', '', 'db'],
     ['kvorum://db', 'localhost', 'localhost'],
     ['kvorum://db', 'other', 'other'],
-    ['wss://db:7', undefined, '127.0.0.1'],
+    ['db:7', 'other', 'other'],
     ['', undefined, '127.0.0.1'],
   ])('KVORUM_URL=%s and the argument %j mean the host %s', async (variable, servers, host) => {
     vi.stubEnv('KVORUM_URL', variable);
     await using unconnected = createClient(servers);
     expect(unconnected.servers).toEqual([{ host, port: 45678 }]);
   });
+
+  it.each(['db:7', '10.0.0.1', 'wss://db:7', 'redis://db:7', 'kvorum//db'])(
+    'KVORUM_URL=%s is refused, so that no call goes to the default address',
+    (variable) => {
+      vi.stubEnv('KVORUM_URL', variable);
+      expect(() => createClient()).toThrow(/^KVORUM_URL holds neither .* write kvorum:\/\/HOST:PORT/);
+    },
+  );
 
   it('decides between TLS and plaintext by its scheme alone', async () => {
     const server = await start({});
@@ -234,7 +242,6 @@ describe('a connection URL', () => {
     [{ KVORUM_SERVERS: 'db:7' }, 'does not read KVORUM_SERVERS'],
     [{ KVORUM_CA: 'ca.crt' }, 'does not read KVORUM_CA'],
     [{ KVORUM_URL: '' }, 'KVORUM_URL is ignored, because it is empty'],
-    [{ KVORUM_URL: 'wss://db:7' }, 'KVORUM_URL is ignored, because it does not begin with kvorum://'],
     [{ KVORUM_URL: 'kvorum://db' }, 'the servers come from KVORUM_URL'],
   ])('a failure with the variables %j says: %s', (variables, note) => {
     expect(variableNotes(resolveTarget(undefined, variables), {}, variables)).toEqual([expect.stringContaining(note)]);

@@ -48,10 +48,7 @@ export function variableNotes(target: Target, options: SecurityOptions, environm
 function urlNote({ source, url }: Target, variable: string | undefined): string | undefined {
   if (variable === undefined) return undefined;
   if (source === 'variable') return `the servers come from ${URL_VARIABLE}`;
-  if (source === 'default') {
-    const reason = variable.trim() === '' ? 'is empty' : 'does not begin with kvorum:// or kvorums://';
-    return `${URL_VARIABLE} is ignored, because it ${reason}`;
-  }
+  if (source === 'default') return `${URL_VARIABLE} is ignored, because it is empty`;
   const isOverridden = url === undefined && isConnectionUrl(variable);
   return isOverridden ? `${URL_VARIABLE} is ignored, because a server is named` : undefined;
 }

@@ -29,11 +29,13 @@ export interface Target {
 export function resolveTarget(servers: unknown, environment: Environment): Target {
   if (servers !== undefined) return namedTarget(servers);
   const variable = environment[URL_VARIABLE] ?? '';
+  if (variable.trim() === '') return { source: 'default', seeds: checkSeeds(DEFAULT_SERVER) };
   if (isConnectionUrl(variable)) return urlTarget('variable', parseConnectionUrl(variable, URL_VARIABLE));
   // Programs pass this variable to `open`, for which a single name is a directory too.
-  if (variable.trim() !== '' && namesDirectory(variable)) return directoryTarget('variable', variable);
-  // Programs of earlier releases may keep an address of another form in this variable, and read it themselves.
-  return { source: 'default', seeds: checkSeeds(DEFAULT_SERVER) };
+  if (namesDirectory(variable)) return directoryTarget('variable', variable);
+  throw badRequest(
+    `${URL_VARIABLE} holds neither a connection URL nor a directory; write kvorum://HOST:PORT, or kvorums:// for TLS`,
+  );
 }
 
 /** The name of the target's URL in errors. */
