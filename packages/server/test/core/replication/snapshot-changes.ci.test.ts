@@ -89,7 +89,7 @@ class Transfer {
 
   constructor(
     first: Changes,
-    limits: { snapshotChunkBytes: number; flushBytesPerNode: number },
+    limits: { snapshotChunkBytes: number; flushBytesPerNode: number; retainedForSnapshotBytesMax?: number },
     partBytes = 0,
     compares = true,
   ) {
@@ -158,6 +158,11 @@ class Transfer {
     this.#clock.advance(1000);
   }
 
+  /** The leader's log begins at this position. */
+  offer(index: number): void {
+    this.#receiver.fetch(GROUP, 2, index);
+  }
+
   restartReceiver(): void {
     this.#receiver.stop();
     this.#packets = [];
@@ -221,6 +226,22 @@ it('a transfer stays at its position once the queued changes would exceed their 
   for (let flush = 0; flush < 10; flush += 1) transfer.flush(all);
   while (transfer.installed === undefined) transfer.deliver();
   expect(transfer.installed.index).toBe(1 + 3);
+});
+
+it('a transfer ends although each flush exceeds that bound, and the log is too short for a whole pass', () => {
+  const all: Changes = Array.from({ length: 100 }, (_, key) => [key, false]);
+  const transfer = new Transfer(all, { snapshotChunkBytes: 1, flushBytesPerNode: 1000 });
+  let messages = 0;
+  for (; transfer.installed === undefined && messages < 5000; messages += 1) {
+    transfer.deliver();
+    if (messages % 30 !== 0) continue;
+    transfer.flush(all.slice(0, 4));
+    transfer.offer(transfer.states.length - 3);
+  }
+  const { index = 0 } = transfer.installed ?? {};
+  expect(index).toBeGreaterThanOrEqual(transfer.states.length - 3);
+  const received = transfer.received.dump(GROUP).filter((record) => !isInstalledRecord(record));
+  expect(linesOf(received)).toEqual(transfer.states[index]);
 });
 
 it.each([

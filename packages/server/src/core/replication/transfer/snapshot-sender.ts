@@ -6,9 +6,13 @@
  * That position stays fixed after a change of members, and once the changes outrun the transfer. The logs then
  * grow in memory, and one beyond `retainedForSnapshotBytesMax` is trimmed regardless.
  *
+ * A transfer whose log was trimmed ends with a comparison, and with another if that happens again. A comparison may
+ * therefore queue far more changes, in memory that the log would otherwise take. It then ends under any bursts of
+ * writes that fit this queue, provided that the receiver takes changes faster on average than the group makes them.
+ *
  * State: by receiver and group, the transfer in flight and the position from which the log is kept. Invariants: only a
  * part with changes raises the position of a transfer; the changes that all transfers have queued stay within
- * `flushBytesPerNode`.
+ * `#queuedBytesMax`.
  */
 import type { Counter, GroupId, Metrics, NodeId, Settings } from '@kvorum/common';
 import { equalBytes, nodeName } from '@kvorum/common';
@@ -128,9 +132,14 @@ export class SnapshotSender {
       // From the position of the first part, the receiver learns whether the transfer resumes an earlier one.
       if (sending.parts.length === 0) this.#addPart(sending, { ...source.position, records: [], isChanges: true });
       const queuedBytes = all.reduce((sum, each) => sum + each.source.queuedBytes, 0);
-      const bytesMax = this.#settings.limits.flushBytesPerNode - queuedBytes;
+      const bytesMax = this.#queuedBytesMax(sending) - queuedBytes;
       if (source.follow(records, this.#host.logState(group)?.durableIndex, bytesMax)) mark('snapshot-followed-flush');
     }
+  }
+
+  #queuedBytesMax({ comparison }: Sending): number {
+    const { flushBytesPerNode, retainedForSnapshotBytesMax } = this.#settings.limits;
+    return comparison === undefined ? flushBytesPerNode : Math.max(flushBytesPerNode, retainedForSnapshotBytesMax / 2);
   }
 
   /**
