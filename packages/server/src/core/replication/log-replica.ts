@@ -328,7 +328,10 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.deferral.onApplied();
     this.#events.push({ type: 'applied' });
     const workBytes = this.#state.totalWorkBytes - totalWorkBytes;
-    if (workBytes > 0) workBudget.charge(workBytes, workBytes * this.#applier.msPerByte);
+    if (workBytes === 0) return;
+    const durationMs = workBytes * this.#applier.msPerByte;
+    workBudget.charge(workBytes, durationMs);
+    this.#time.onWork(durationMs);
   }
 
   canSkip(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number, hasInputs: boolean): boolean {
@@ -396,7 +399,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     if (cut !== undefined) this.cuts.awaitEntries(this.#log.logLength + 1);
     else if (!hasQueued && !this.#shouldTick(nowMs)) return;
     const passed = this.#time.passed(nowMs);
-    const header = this.#seat.header(this.credit);
+    const header = this.#time.header(passed);
     const proposals = hasQueued
       ? this.#proposals.propose(passed, nowMs, this.#state.applied.revision, header)
       : [this.#proposals.tick(passed, nowMs, header, cut)];

@@ -100,8 +100,10 @@ export interface EntryHeader {
   readonly deferred?: { readonly span: number; readonly bytes: number } | undefined;
   /** The group's share of memory for sessions, while they take too much of a host's. It needs cluster version 5. */
   readonly sessionBytesMax?: number | undefined;
-  /** Set if the cluster routes by whole keys. It needs cluster version 6, and ends the entry. */
+  /** Set if the cluster routes by whole keys. It needs cluster version 6. */
   readonly ignoresTags?: boolean | undefined;
+  /** The most log time for which the entry sweeps (sweep-pace.ts). It needs cluster version 8, and ends the entry. */
+  readonly sweepMsMax?: number | undefined;
 }
 
 export interface Batch extends Elapsed {
@@ -194,7 +196,8 @@ function readFullEntryHeader(reader: Reader, outageMs: number): EntryHeader {
   const deferred = span === NO_SPAN ? undefined : { span, bytes: reader.uint(DEFERRED_BYTES_MAX) };
   const sessionBytes = reader.remaining === 0 ? NO_SESSION_LIMIT : reader.uint();
   const sessionBytesMax = sessionBytes === NO_SESSION_LIMIT ? undefined : sessionBytes;
-  const ignoresTags = reader.remaining === 0 ? undefined : reader.bool();
+  const ignoresTags = reader.remaining === 0 ? undefined : reader.bool() || undefined;
+  const sweepMsMax = reader.remaining > 0 && hasRule({ clusterVersion }, 'sharedLimits') ? reader.uint() : undefined;
   return {
     wallMs,
     shares,
@@ -208,6 +211,7 @@ function readFullEntryHeader(reader: Reader, outageMs: number): EntryHeader {
     deferred,
     sessionBytesMax,
     ignoresTags,
+    sweepMsMax,
   };
 }
 
@@ -275,8 +279,9 @@ export function encodeBatch(
 }
 
 function writeOptionalFields(writer: Writer, header: EntryHeader): void {
-  const { clusterVersion, keptReplyBytesMax, isBusy, deferred, ignoresTags } = header;
-  const sessionBytes = header.sessionBytesMax ?? (ignoresTags === true ? NO_SESSION_LIMIT : undefined);
+  const { clusterVersion, keptReplyBytesMax, isBusy, deferred, ignoresTags, sweepMsMax } = header;
+  const writesTags = ignoresTags === true || sweepMsMax !== undefined;
+  const sessionBytes = header.sessionBytesMax ?? (writesTags ? NO_SESSION_LIMIT : undefined);
   if (clusterVersion !== undefined) writer.uint(clusterVersion);
   if (hasRule(header, 'downtimeCredits'))
     writer
@@ -289,7 +294,8 @@ function writeOptionalFields(writer: Writer, header: EntryHeader): void {
   if (deferred !== undefined) writer.uint(deferred.span).uint(deferred.bytes);
   else if (sessionBytes !== undefined) writer.uint(NO_SPAN);
   if (sessionBytes !== undefined) writer.uint(sessionBytes);
-  if (ignoresTags === true) writer.bool(true);
+  if (writesTags) writer.bool(ignoresTags === true);
+  if (sweepMsMax !== undefined) writer.uint(sweepMsMax);
 }
 
 /** Whether the entry has neither commands nor time. @internal */

@@ -255,7 +255,7 @@ export class KeyValueMachine implements StateMachine {
     return this.#tables.purges;
   }
 
-  get discards(): Pick<DiscardTable, 'tickInMs'> {
+  get discards(): Pick<DiscardTable, 'isSweeping' | 'tickInMs'> {
     return this.#tables.discards;
   }
 

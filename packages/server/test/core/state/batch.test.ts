@@ -55,6 +55,12 @@ describe('a batch', () => {
     expect(decodeBatch(stored)).toEqual({ elapsedMs: 12, outageMs: 0, commands: [], expiredKeysMax: 128 });
   });
 
+  it.each([undefined, true])('keeps the limit of its sweep, with ignoresTags %s', (ignoresTags) => {
+    const header = { wallMs: 1, shares: 1, spareBytes: undefined, clusterVersion: 8, ignoresTags, sweepMsMax: 3 };
+    const batch = { elapsedMs: 12, outageMs: 0, commands: [], header };
+    expect(decodeBatch(encodeBatch(batch))).toMatchObject(batch);
+  });
+
   it('decodes to what was encoded', () => {
     for (const batch of [
       { elapsedMs: 0, outageMs: 0, commands: [] },

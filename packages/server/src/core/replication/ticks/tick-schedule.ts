@@ -6,10 +6,11 @@
  */
 import type { NodeId } from '@kvorum/common';
 import type { Effects, Entry, LogTypes, ReplicatedLog } from '@kvorum/consensus';
-import type { Elapsed } from '../../state/batch.ts';
+import type { Elapsed, EntryHeader } from '../../state/batch.ts';
 import { isBlank } from '../../state/batch.ts';
 import type { GroupState } from '../../state/group-state.ts';
 import type { LogTime } from '../../state/state-machine.ts';
+import { withSweepLimit } from '../../state/sweep-pace.ts';
 import type { TimeStamp } from '../../storage/time-stamp.ts';
 import type { Cuts } from '../split/cuts.ts';
 import { DowntimeCredit } from './downtime-credit.ts';
@@ -41,6 +42,8 @@ export class TickSchedule<T extends LogTypes> {
   readonly #cuts: Pick<Cuts, 'isDue'>;
   /** Whether the step began after a cut and before the reload, which the step may make. */
   #mayReload = false;
+  /** The time spent on the work of entries, such as sweeps, since the last proposal. */
+  #workedMs = 0;
 
   constructor(seat: LogSeat, log: ReplicatedLog<T>, state: GroupState, cuts: Pick<Cuts, 'isDue'>, stamp?: TimeStamp) {
     this.#seat = seat;
@@ -75,6 +78,18 @@ export class TickSchedule<T extends LogTypes> {
     const { creditMs } = this.credit;
     if (creditMs === 0) return measured;
     return { elapsedMs: measured.elapsedMs + creditMs, outageMs: measured.outageMs + creditMs };
+  }
+
+  /** The header of the next entry, whose elapsed time is `passed`. */
+  header({ elapsedMs }: Elapsed): EntryHeader | undefined {
+    const header = this.#seat.header(this.credit);
+    const { coordination } = this.#state;
+    if (header === undefined || !(coordination?.purges.isSweeping || coordination?.discards.isSweeping)) return header;
+    return withSweepLimit(header, Math.max(0, elapsedMs - this.#workedMs), this.#seat.workBudget.isIdle);
+  }
+
+  onWork(durationMs: number): void {
+    this.#workedMs += durationMs;
   }
 
   /** For a leader that has applied its whole log: the time until it must tick, at most 0 if it must now. */
@@ -142,6 +157,7 @@ export class TickSchedule<T extends LogTypes> {
    */
   onEffects(effects: Effects<T>, nowMs: number): void {
     const { proposals, persist } = effects;
+    if (proposals.length > 0) this.#workedMs = 0;
     if (proposals.some((outcome) => 'index' in outcome)) this.clock.take(nowMs);
     else if (persist?.append?.entries.some((entry) => this.#tellsTime(entry)) === true) this.clock.onReceived(nowMs);
     this.credit.onEffects(effects, nowMs);
