@@ -47,7 +47,7 @@ export function mirrored(flush: Flush, host: MirrorHost): MirroredFlush {
   function* steps(): FlushSteps {
     if (flush.steps !== undefined) yield* withMirroredWrites(flush.steps, host);
     last = yield* divide(flush.records, host);
-    change = isCutFlush(flush) ? promotion(flush, last, host) : extension(last);
+    change = isCutFlush(flush) ? yield* promotion(flush, last, host) : extension(last);
   }
   return {
     steps: steps(),
@@ -116,21 +116,29 @@ function extension({ divided, progress }: Mirrored): ShadowChange {
   return { type: 'extend', records: divided.byHeir(), note: encodeProgress(progress) };
 }
 
-function promotion({ cut }: CutFlush, { divided, progress }: Mirrored, host: MirrorHost): ShadowChange {
+function* promotion({ cut }: CutFlush, { divided, progress }: Mirrored, host: MirrorHost): FlushSteps<ShadowChange> {
   const { division } = host;
   const completed = new Map<GroupId, Iterable<RecordSpan>>();
   for (const [group, own] of divided.byHeir()) {
-    if (group !== division.parent && host.has(group)) continue;
     const tallies = progress.tallies.get(group) ?? new Map<string, number>();
-    completed.set(group, overlaid(own, cut.recordsOf({ group, division, tallies })));
+    completed.set(group, overlaid(own, yield* gather(cut.recordsOf({ group, division, tallies }))));
   }
+  for (const group of division.heirs) if (group !== division.parent && host.has(group)) completed.delete(group);
   return { type: 'promote', records: completed };
 }
 
-/** The records of both in key order. Of those with the same key, the last of `top` remains. */
-function overlaid(bottom: Iterable<RecordSpan>, top: Iterable<StateRecord>): Iterable<RecordSpan> {
+/** Collects records by key, in several turns if they are many, as leases may be. Of equal keys, the last remains. */
+function* gather(records: Iterable<StateRecord>): FlushSteps<ReadonlyMap<string, StateRecord>> {
   const byKey = new Map<string, StateRecord>();
-  for (const { key, value } of top) byKey.set(bytesToMapKey(key), { key, value });
+  for (const { key, value } of records) {
+    byKey.set(bytesToMapKey(key), { key, value });
+    if (byKey.size % TURN.records === 0) yield nextTurn;
+  }
+  return byKey;
+}
+
+/** The records of both in key order. Of two with the same key, that of `byKey` remains. */
+function overlaid(bottom: Iterable<RecordSpan>, byKey: ReadonlyMap<string, StateRecord>): Iterable<RecordSpan> {
   const sorted = spansOf([...byKey.values()].sort((a, b) => compareKey(a.key, b.key)));
   // This spares the users' keys a conversion while writes pause.
   const firstBytes = new Set([...byKey.values()].map(({ key }) => key[0]));

@@ -3,6 +3,7 @@ import { Noise } from '@kvorum/testing';
 import { describe, expect, it, vi } from 'vitest';
 import { layoutOf } from '@kvorum/test-support/core/values';
 import { runsOf, seedsUpTo } from '@kvorum/test-support/sample';
+import { TURN } from '../../../../src/core/replication/split/divided-records.ts';
 import { storedProgress } from '../../../../src/core/replication/split/progress.ts';
 import { TIMERS_TALLY } from '../../../../src/core/state/expiry/timer-records.ts';
 import { numberToName } from '../../../../src/core/state/side-records.ts';
@@ -308,4 +309,20 @@ describe('the cut', () => {
     expect([1, 2, 3, 5].flatMap(groupsIn)).toHaveLength(50);
     expect(rig.shadows.report).toBeUndefined();
   });
+});
+
+it('gathers the many records of a cut in several turns', () => {
+  const rig = new ShadowRig().fill(10);
+  rig.layout = committed(1, 2);
+  const deferrals = vi.spyOn(rig.clock, 'defer');
+  const recordsByTurn = new Map<number, number>();
+  rig.cut([1, 2], function* ({ group }) {
+    for (let id = 0; group === PARENT && id < 3 * TURN.records; id += 1) {
+      const turn = deferrals.mock.calls.length;
+      recordsByTurn.set(turn, (recordsByTurn.get(turn) ?? 0) + 1);
+      yield { key: mapKeyToBytes(keyOf.lease(numberToName(id))), value: valueOf(id) };
+    }
+  });
+  expect([...recordsByTurn.values()]).toEqual([TURN.records, TURN.records, TURN.records]);
+  expect(rig.storage.dump(PARENT).length).toBeGreaterThan(3 * TURN.records);
 });
