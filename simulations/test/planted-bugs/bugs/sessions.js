@@ -81,7 +81,7 @@ export const sessionBugs = [
     scenario: 'restart-of-all',
     edits: [
       {
-        at: 'storedRecords',
+        at: 'mapStored',
         find: "keyOf(kind, '')",
         // Where the first one stands.
         replace: "keyOf(kind, kind.prefix[0] === 0x73 ? String.fromCharCode(0x3f) : '')",

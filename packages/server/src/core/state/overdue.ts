@@ -57,7 +57,7 @@ export class OverdueTable implements Table {
   /** Whether the entry's expiry has left due timers or leases behind. All replicas agree on it. */
   hasBacklog({ isExpiryCut, logMs, leaseMs }: ApplyContext): boolean {
     if (!isExpiryCut) return false;
-    const hasLeases = this.#leases.inOrder(({ deadlineMs }) => deadlineMs <= leaseMs).length > 0;
+    const hasLeases = this.#leases.some(({ deadlineMs }) => deadlineMs <= leaseMs);
     return hasLeases || this.#timers.peekDue({ logMs, expiredKeysMax: 1 }).length > 0;
   }
 
@@ -76,10 +76,11 @@ export class OverdueTable implements Table {
   pin(): Overdue | undefined {
     const time = this.#time.value;
     if (time === undefined || !this.mayExist) return undefined;
-    const leases = this.#leases.inOrder(({ deadlineMs }) => deadlineMs <= time.leaseMs);
+    const leases = new Map<number, Lease>();
+    for (const lease of this.#leases.all) if (lease.deadlineMs <= time.leaseMs) leases.set(lease.id, lease);
     const locks = new LockSet();
     for (const intent of this.#intents.all) locks.add(intent.revision, intent);
-    return new Overdue(time, new Map(leases.map((lease) => [lease.id, lease])), locks);
+    return new Overdue(time, leases, locks);
   }
 
   startFlush(): Flush {

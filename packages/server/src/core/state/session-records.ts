@@ -10,7 +10,7 @@ import { bytesToMapKey, readCommandResult, writeCommandResult, Writer } from '@k
 import type { StateRecord } from '../storage/storage-ports.ts';
 import { KeptReplies, REPLY_BYTES } from './kept-replies.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
-import { encodeRecord, GROUP_RECORD, storedRecords } from './side-records.ts';
+import { encodeRecord, GROUP_RECORD, storedValues } from './side-records.ts';
 
 export interface StoredSession {
   readonly id: number;
@@ -62,7 +62,7 @@ const sessionRecords: RecordKind<SessionRecord> = {
 /** The stored sessions, each with the number of its records. Throws CorruptRecord or UnknownFormat. */
 export function storedSessions(place: GroupStorage): { session: StoredSession; records: number }[] {
   const found: { session: StoredSession; records: number }[] = [];
-  for (const [, record] of storedRecords(place, sessionRecords)) {
+  for (const record of storedValues(place, sessionRecords)) {
     let last = found.at(-1);
     if (last?.session.id !== record.id) {
       last = { session: { ...record, replies: new KeptReplies() }, records: 0 };

@@ -236,14 +236,27 @@ export function storedRecord<T>(
 }
 
 /** All stored records of the kind, in order. Throws CorruptRecord or UnknownFormat. */
-export function* storedRecords<T>(
-  { group, storage }: GroupStorage,
+export function storedRecords<T>(
+  place: GroupStorage,
   kind: RecordKind<T>,
 ): Iterable<readonly [name: string, value: T]> {
+  return mapStored(place, kind, (key, value) => [nameOf(kind, key), value]);
+}
+
+/** Like `storedRecords`, without the names. */
+export function storedValues<T>(place: GroupStorage, kind: RecordKind<T>): Iterable<T> {
+  return mapStored(place, kind, (_key, value) => value);
+}
+
+function* mapStored<T, Item>(
+  { group, storage }: GroupStorage,
+  kind: RecordKind<T>,
+  itemOf: (key: Uint8Array, value: T) => Item,
+): Iterable<Item> {
   const view = storage.snapshot(group, keysWith(keyOf(kind, '')));
   try {
     for (let part = view.next(LOAD_BYTES); part.length > 0; part = view.next(LOAD_BYTES)) {
-      for (const { key, value } of part) if (value) yield [nameOf(kind, key), decodeRecord(group, kind, value)];
+      for (const { key, value } of part) if (value) yield itemOf(key, decodeRecord(group, kind, value));
     }
   } finally {
     view.close();
@@ -274,8 +287,15 @@ export const NUMBER_NAME_LENGTH = 7;
 export function numberToName(value: number): string {
   const high = Math.floor(value / 2 ** 32);
   const low = value >>> 0;
-  const bytes = [high >>> 16, high >>> 8, high, low >>> 24, low >>> 16, low >>> 8, low];
-  return String.fromCharCode(...bytes.map((byte) => byte & 0xff));
+  return String.fromCharCode(
+    (high >>> 16) & 0xff,
+    (high >>> 8) & 0xff,
+    high & 0xff,
+    low >>> 24,
+    (low >>> 16) & 0xff,
+    (low >>> 8) & 0xff,
+    low & 0xff,
+  );
 }
 
 /** The number with which the name begins. */

@@ -55,8 +55,8 @@ export interface QueryTime extends LogTime {
 export interface ApplyContext extends LogTime {
   /** The authenticated sender of the command; 0 for an anonymous client. */
   readonly principal: number;
-  /** The name of the sender's token, or empty. @internal */
-  readonly author: string;
+  /** The name of the token that causes the current change, or empty. @internal */
+  author: string;
   /** The prefixes of that token, if its commands name attachments (page-rights.ts). @internal */
   readonly prefixes?: readonly Uint8Array[] | undefined;
   /**

@@ -7,7 +7,6 @@
  */
 import type { Command, GroupId } from '@kvorum/common';
 import {
-  bytesToMapKey,
   changesRestoreMarker,
   CommandCursor,
   DecodeError,
@@ -21,6 +20,7 @@ import { decodeBatch } from '../../state/batch.ts';
 import type { CutCommand } from '../../state/cut-command.ts';
 import { GroupState } from '../../state/group-state.ts';
 import { storedSplits } from '../../state/stored-counts.ts';
+import { compareKey, countBefore } from '../../storage/key-order.ts';
 import type { AppliedStateStorage, StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord, UnknownFormat } from '../../storage/storage-ports.ts';
 import type { ReplicaSeat } from '../replication-protocol.ts';
@@ -115,19 +115,21 @@ function isReadable(read: () => boolean): boolean {
   }
 }
 
-/** A read-only storage of one group that holds these records. */
+/** A read-only storage of one group that holds these records, which are in key order. */
 function storageOf(records: readonly StateRecord[]): AppliedStateStorage {
-  const byKey = new Map(records.map((record) => [bytesToMapKey(record.key), record]));
+  const placeOf = (key: Uint8Array): number =>
+    countBefore(records.length, (place) => compareKey((records[place] as StateRecord).key, key) < 0);
   const refuse = (): never => {
     throw new Error('a trial state is never written');
   };
   return {
-    get: (_group, key) => byKey.get(bytesToMapKey(key))?.value,
+    get: (_group, key) => {
+      const record = records[placeOf(key)];
+      return record && compareKey(record.key, key) === 0 ? record.value : undefined;
+    },
     snapshot: (_group, range) => {
-      const start = range === undefined ? '' : bytesToMapKey(range.start);
-      const end = range?.end && bytesToMapKey(range.end);
-      const within = [...byKey].filter(([name]) => name >= start && (end === undefined || name < end));
-      return { next: () => within.splice(0).map(([, record]) => record), close: () => undefined };
+      const within = records.slice(range && placeOf(range.start), range?.end && placeOf(range.end));
+      return { next: () => within.splice(0), close: () => undefined };
     },
     install: refuse,
     commit: refuse,

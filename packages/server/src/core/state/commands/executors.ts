@@ -223,5 +223,5 @@ function fence(tables: Tables, { after, force }: FenceCommand, context: ApplyCon
 }
 
 function hasLeasesOfOthers({ leases }: Tables, sender: number): boolean {
-  return leases.inOrder(({ principal }) => principal !== sender).length > 0;
+  return leases.some(({ principal }) => principal !== sender);
 }

@@ -148,7 +148,7 @@ function expireKey({ keys, leases }: Tables, key: Uint8Array, context: ApplyCont
   const { revision } = context;
   const lease = keys.leased.leaseOf(bytesToMapKey(key));
   if (lease === undefined) keys.expireIfDue(key, context);
-  else if (leases.mustExpire(lease, context)) keys.remove(key, leases.eventOf(lease), context.nextRevision(), context);
+  else if (leases.mustExpire(lease, context)) leases.removeOverdueKey(lease, key, context);
   if (context.revision > revision) context.workBytes += KEY_WORK_BYTES;
 }
 

@@ -62,7 +62,21 @@ export function granted(
   if (lease === 'forbidden') return lease;
   if (lease !== 'lease-expired') return extended(lease, leaseMs + Math.min(remainingMs, lease.ttlMs));
   if (!leases.hasRoomForPart(header)) return 'limit-exceeded';
-  return { id, principal, ttlMs, grantedAt: revision, deadlineMs: leaseMs + remainingMs, links: [], claim: undefined };
+  return {
+    id,
+    principal,
+    ttlMs,
+    grantedAt: revision,
+    deadlineMs: leaseMs + remainingMs,
+    links: [],
+    linksOfCuts: undefined,
+    isInherited: undefined,
+    remnantOf: undefined,
+    revoker: undefined,
+    namespace: undefined,
+    claim: undefined,
+    heldSinceMs: undefined,
+  };
 }
 
 export function link(

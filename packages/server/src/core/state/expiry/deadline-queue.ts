@@ -69,6 +69,11 @@ export class DeadlineQueue<Id extends number | string> {
     if (last !== slot) this.#settle(last);
   }
 
+  clear(): void {
+    this.#heap.length = 0;
+    this.#byId.clear();
+  }
+
   /** Moves the slot up or down to its place. */
   #settle(slot: Slot<Id>): void {
     while (slot.place > 0) {

@@ -10,9 +10,10 @@
  *
  * If a namespace granted the lease (cluster version 8), the byte 3 and the namespace's prefix follow the linked parts.
  * If cuts have linked parts (cluster version 8), the byte 4 and their number come next. The byte 5 then marks a part
- * from before a cut. The byte 6 marks a remnant (cluster version 8), and a `bool` tells whether it was revoked.
+ * from before a cut. The byte 6 marks a remnant (cluster version 8), and a `bool` tells whether it was revoked. If so,
+ * the revoker follows as `text`.
  */
-import type { LeasePart, Version } from '@kvorum/common';
+import type { LeasePart, Reader, Version } from '@kvorum/common';
 import {
   bytesToMapKey,
   LEASE_PARTS_MAX,
@@ -22,7 +23,7 @@ import {
   mapKeyToBytes,
   PARTITIONS_MAX,
 } from '@kvorum/common';
-import { LOCK_LABEL_BYTES_MAX } from '@kvorum/common/internal';
+import { AUTHOR_BYTES_MAX, LOCK_LABEL_BYTES_MAX } from '@kvorum/common/internal';
 import type { RecordKind } from '../side-records.ts';
 import { SIDE_RECORD, sideKinds } from '../side-records.ts';
 
@@ -41,6 +42,10 @@ export interface Claim {
 
 export type EndEvent = 'delete' | 'expired';
 
+/**
+ * Every property is always present. If a copy made by spreading adds one, Node.js 20 gives each such copy a hidden
+ * class of its own, and all work on the table becomes many times slower.
+ */
 export interface Lease {
   readonly id: number;
   readonly principal: number;
@@ -52,19 +57,21 @@ export interface Lease {
   /** The parts in other groups, which only the home part lists. */
   readonly links: readonly LeasePart[];
   /** The number of links that cuts have added. They count against no limit, so a split takes no room from keys. */
-  readonly linksOfCuts?: number | undefined;
+  readonly linksOfCuts: number | undefined;
   /** Whether the part is from before a cut. It then counts against no limit, so a split takes no room from leases. */
-  readonly isInherited?: true | undefined;
+  readonly isInherited: true | undefined;
   /** Set if the part has ended with this event, and only holds the keys that await their removal. */
-  readonly remnantOf?: EndEvent | undefined;
+  readonly remnantOf: EndEvent | undefined;
+  /** The author of the revocation that left this remnant. */
+  readonly revoker: string | undefined;
   /**
    * The prefix of the namespace that granted the lease, or the name of its lock if a split has moved the claim to
    * another group. It is a map key. Only the home part has it.
    */
-  readonly namespace?: string | undefined;
+  readonly namespace: string | undefined;
   readonly claim: Claim | undefined;
   /** The log time at which the claim got its lock. It is stored only with a label, so no command may depend on it. */
-  readonly heldSinceMs?: number | undefined;
+  readonly heldSinceMs: number | undefined;
 }
 
 /** No key of the storage is longer. */
@@ -90,6 +97,7 @@ export const leaseRecords: RecordKind<Lease> = {
     if (linksOfCuts !== undefined) writer.u8(LINKS_OF_CUTS).uint(linksOfCuts);
     if (lease.isInherited) writer.u8(INHERITED);
     if (lease.remnantOf !== undefined) writer.u8(REMNANT).bool(lease.remnantOf === 'delete');
+    if (lease.remnantOf === 'delete') writer.text(lease.revoker ?? '');
     if (claim === undefined) {
       writer.u8(NO_CLAIM);
       return;
@@ -101,32 +109,52 @@ export const leaseRecords: RecordKind<Lease> = {
     if (heldSinceMs !== undefined) writer.uint(heldSinceMs);
   },
   read: (reader) => {
-    const part = {
-      id: reader.uint(),
-      principal: reader.uint(),
-      ttlMs: reader.uint(LEASE_TTL_MS_MAX),
-      grantedAt: reader.uint(),
-      deadlineMs: reader.uint(),
-      links: reader.list(LEASE_PARTS_MAX, (r) => ({ group: r.uint(PARTITIONS_MAX), grantedAt: r.uint() })),
-      namespace: reader.takeMarker(NAMESPACE) ? bytesToMapKey(reader.bytes(NAME_BYTES_MAX)) : undefined,
-      linksOfCuts: reader.takeMarker(LINKS_OF_CUTS) ? reader.uint(LEASE_PARTS_MAX) : undefined,
-      isInherited: reader.takeMarker(INHERITED) || undefined,
-      remnantOf: reader.takeMarker(REMNANT) ? endEventOf(reader.bool()) : undefined,
-      claim: undefined,
-    };
+    const id = reader.uint();
+    const principal = reader.uint();
+    const ttlMs = reader.uint(LEASE_TTL_MS_MAX);
+    const grantedAt = reader.uint();
+    const deadlineMs = reader.uint();
+    const links = reader.list(LEASE_PARTS_MAX, readLink);
+    const namespace = reader.takeMarker(NAMESPACE) ? bytesToMapKey(reader.bytes(NAME_BYTES_MAX)) : undefined;
+    const linksOfCuts = reader.takeMarker(LINKS_OF_CUTS) ? reader.uint(LEASE_PARTS_MAX) : undefined;
+    const isInherited = reader.takeMarker(INHERITED) || undefined;
+    const remnantOf = reader.takeMarker(REMNANT) ? endEventOf(reader.bool()) : undefined;
+    const revoker = remnantOf === 'delete' ? reader.text(AUTHOR_BYTES_MAX) : undefined;
     const kind = reader.uint(LABELLED_CLAIM);
-    if (kind === NO_CLAIM) return part;
-    const claim = {
-      name: bytesToMapKey(reader.bytes(NAME_BYTES_MAX)),
-      lease: part.id,
-      token: reader.uint(),
-      permits: reader.uint(LOCK_PERMITS_MAX),
-      value: reader.keptBytes(LOCK_VALUE_BYTES_MAX),
-      label: kind === LABELLED_CLAIM ? reader.text(LOCK_LABEL_BYTES_MAX) : undefined,
+    const claim = kind === NO_CLAIM ? undefined : readClaim(reader, id, kind);
+    const heldSinceMs = kind === LABELLED_CLAIM && reader.bool() ? reader.uint() : undefined;
+    return {
+      id,
+      principal,
+      ttlMs,
+      grantedAt,
+      deadlineMs,
+      links,
+      linksOfCuts,
+      isInherited,
+      remnantOf,
+      revoker,
+      namespace,
+      claim,
+      heldSinceMs,
     };
-    return { ...part, claim, heldSinceMs: kind === LABELLED_CLAIM && reader.bool() ? reader.uint() : undefined };
   },
 };
+
+function readLink(reader: Reader): LeasePart {
+  return { group: reader.uint(PARTITIONS_MAX), grantedAt: reader.uint() };
+}
+
+function readClaim(reader: Reader, lease: number, kind: number): Claim {
+  return {
+    name: bytesToMapKey(reader.bytes(NAME_BYTES_MAX)),
+    lease,
+    token: reader.uint(),
+    permits: reader.uint(LOCK_PERMITS_MAX),
+    value: reader.keptBytes(LOCK_VALUE_BYTES_MAX),
+    label: kind === LABELLED_CLAIM ? reader.text(LOCK_LABEL_BYTES_MAX) : undefined,
+  };
+}
 
 function endEventOf(wasRevoked: boolean): EndEvent {
   return wasRevoked ? 'delete' : 'expired';

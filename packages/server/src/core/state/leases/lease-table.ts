@@ -31,7 +31,7 @@ import type { Lifetime } from '../key-value/key-record.ts';
 import type { Keyspace } from '../keyspace.ts';
 import type { ReadProbe } from '../read-probe.ts';
 import type { GroupStorage } from '../side-records.ts';
-import { encodeRecord, numberToName, SideRecords, storedRecords } from '../side-records.ts';
+import { encodeRecord, numberToName, SideRecords, storedValues } from '../side-records.ts';
 import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, EXPIRED_KEYS_MAX, KEY_WORK_BYTES } from '../state-machine.ts';
 import { chargeLease, tombstoneBytes } from '../tombstone-limit.ts';
@@ -72,7 +72,7 @@ export class LeaseTable implements Table {
   /** The ids of each token's parts. */
   readonly #byPrincipal = new Map<number, Set<number>>();
   readonly #deadlines = new DeadlineQueue<number>();
-  readonly #locks = new LockTable();
+  readonly #locks: LockTable;
   /** The number of parts from before a cut. */
   #inherited = 0;
   /** The number of links of all parts. */
@@ -81,8 +81,8 @@ export class LeaseTable implements Table {
   #linksOfCuts = 0;
   /** The approximate memory of the claims and namespaces of all parts. */
   #detailBytes = 0;
-  /** Each part with the heirs of its keys, from the cut on. The table does not change after a cut. */
-  #atCut: (readonly [Lease, readonly GroupId[]])[] | undefined;
+  /** The heirs of each part's keys, from the cut on. The table does not change after a cut. */
+  readonly #keyHeirs = new Map<Lease, readonly GroupId[]>();
 
   constructor(place: GroupStorage, keys: Keyspace, metrics: Metrics, intents: IntentTable, invariants: Invariants) {
     this.#records = new SideRecords(place, leaseRecords);
@@ -90,8 +90,12 @@ export class LeaseTable implements Table {
     this.#intents = intents;
     this.#invariants = invariants;
     this.#expirations = metrics.counter('expirations_total', { kind: 'lease' });
-    const stored = Array.from(storedRecords(place, leaseRecords), ([, lease]) => lease);
-    for (const lease of stored.sort((a, b) => (a.claim?.token ?? 0) - (b.claim?.token ?? 0))) this.#index(lease);
+    const claims: Claim[] = [];
+    for (const lease of storedValues(place, leaseRecords)) {
+      this.#index(lease, undefined);
+      if (lease.claim !== undefined) claims.push(lease.claim);
+    }
+    this.#locks = new LockTable(claims);
     if ([...keys.leased.leases].some((id) => !this.#byId.has(id)))
       throw new CorruptRecord(`a key of group ${place.group} belongs to a lease that has no record`);
   }
@@ -115,7 +119,7 @@ export class LeaseTable implements Table {
     return PART_BYTES * this.size + LINK_BYTES * this.#links + this.#detailBytes + this.#keys.leased.bytes;
   }
 
-  get locks(): Omit<LockTable, 'append' | 'remove'> {
+  get locks(): Omit<LockTable, 'append' | 'remove' | 'clear'> {
     return this.#locks;
   }
 
@@ -123,9 +127,14 @@ export class LeaseTable implements Table {
     return this.#records.unflushedBytes;
   }
 
-  /** The parts that pass the filter, by id. */
-  inOrder(filter: (lease: Lease) => boolean = () => true): readonly Lease[] {
-    return [...this.#byId.values()].filter(filter).sort((a, b) => a.id - b.id);
+  /** All parts, in an order on which replicas need not agree. */
+  get all(): Iterable<Lease> {
+    return this.#byId.values();
+  }
+
+  some(matches: (lease: Lease) => boolean): boolean {
+    for (const lease of this.all) if (matches(lease)) return true;
+    return false;
   }
 
   /** Yields the parts with a higher id, in order. */
@@ -147,11 +156,6 @@ export class LeaseTable implements Table {
   /** Whether the lease has ended, and some of its keys still await their removal. */
   hasRemnant(id: number): boolean {
     return this.get(id)?.remnantOf !== undefined;
-  }
-
-  /** What watches get for the removal of a key of this overdue lease. */
-  eventOf(id: number): EndEvent {
-    return this.get(id)?.remnantOf ?? 'expired';
   }
 
   keyCountOf({ id }: Lease): number {
@@ -218,7 +222,8 @@ export class LeaseTable implements Table {
     this.#checkChange(before, lease);
     if (before === undefined) this.#records.create(numberToName(lease.id), lease);
     else this.#records.set(numberToName(lease.id), lease);
-    this.#index(lease);
+    this.#index(lease, before);
+    if (lease.claim !== undefined && before?.claim === undefined) this.#locks.append(lease.claim);
   }
 
   /** Records and reports that the claim holds its lock from now on. */
@@ -241,11 +246,12 @@ export class LeaseTable implements Table {
     const keys = leased.keysOf(lease.id, ENDED_KEYS_MAX);
     const copies = isBounded(context) ? NAME_COPIES : 0;
     for (const key of keys) {
-      this.#keys.remove(key, event, revision, context);
+      this.#removeKey(lease, key, event, revision, context);
       context.workBytes += KEY_WORK_BYTES + copies * key.length;
     }
+    const revoker = event === 'delete' ? (lease.revoker ?? context.author) : undefined;
     const successor = this.#remove(lease);
-    if (leased.countOf(lease.id) > 0) this.set({ ...lease, ...ENDED, remnantOf: event });
+    if (leased.countOf(lease.id) > 0) this.set({ ...lease, ...ENDED, remnantOf: event, revoker });
     if (lease.claim !== undefined) changes.released(mapKeyToBytes(lease.claim.name), revision, lease.claim.token);
     // The empty name is the lease feed: see `WatchTarget`.
     if (lease.remnantOf === undefined) changes.released(NO_KEY, revision, lease.grantedAt);
@@ -264,13 +270,16 @@ export class LeaseTable implements Table {
   endAll(revision: Version): void {
     let keysLeft = this.#keys.canDropLater ? EXPIRED_KEYS_MAX : Infinity;
     // In the order of the ids, because an unfinished restore records deletes in the order in which they happen.
-    for (const lease of this.inOrder()) {
+    const leases = [...this.after(-1)];
+    this.#clear();
+    for (const lease of leases) {
       const keyCount = this.keyCountOf(lease);
       keysLeft -= keyCount;
       // What an intent has locked cannot be overdue.
       const endsNow = keyCount === 0 || keysLeft >= 0 || this.#intents.isLocked(leaseLock(lease.id));
-      if (endsNow) for (const key of this.#keys.leased.keysOf(lease.id)) this.#keys.drop(key, revision);
-      this.#remove(lease);
+      if (endsNow && keyCount > 0) for (const key of this.#keys.leased.keysOf(lease.id)) this.#keys.drop(key, revision);
+      this.#keys.leased.dropped.delete(lease.id);
+      this.#records.remove(numberToName(lease.id));
       if (!endsNow) this.set({ ...lease, ...DROPPED });
     }
   }
@@ -320,10 +329,24 @@ export class LeaseTable implements Table {
     if (this.mustExpire(id, context)) this.#expireOne(this.get(id) as Lease, context);
   }
 
+  /** Removes one key of an overdue lease out of turn, at a revision of its own. */
+  removeOverdueKey(id: number, key: Uint8Array, context: ApplyContext): void {
+    const lease = this.get(id) as Lease;
+    this.#removeKey(lease, key, lease.remnantOf ?? 'expired', context.nextRevision(), context);
+  }
+
+  /** The history names the revoker of a remnant, and not the sender of the current command. */
+  #removeKey({ revoker }: Lease, key: Uint8Array, event: EndEvent, revision: Version, context: ApplyContext): void {
+    const { author } = context;
+    context.author = revoker ?? author;
+    this.#keys.remove(key, event, revision, context);
+    context.author = author;
+  }
+
   /** Returns the number of keys that the lease counts as. */
   #expireOne(lease: Lease, context: ApplyContext): number {
     const revision = context.nextRevision();
-    const keys = this.end(lease, revision, this.eventOf(lease.id), context);
+    const keys = this.end(lease, revision, lease.remnantOf ?? 'expired', context);
     if (keys === 0) context.workBytes += KEY_WORK_BYTES;
     if (lease.remnantOf === undefined) this.#expirations.add(1);
     return Math.max(1, keys) + Math.floor(this.#keys.released.bytesAt(revision) / KEY_WORK_BYTES);
@@ -352,8 +375,9 @@ export class LeaseTable implements Table {
 
   *recordsAtCut(heir: Heir): Iterable<StateRecord> {
     const { leased } = this.#keys;
-    this.#atCut ??= this.inOrder().map((lease) => [lease, heirsOfKeys(lease, leased.namesOf(lease.id), heir.division)]);
-    for (const [lease, keyHeirs] of this.#atCut) {
+    for (const lease of this.after(-1)) {
+      const keyHeirs = this.#keyHeirs.get(lease) ?? heirsOfKeys(lease, leased.namesOf(lease.id), heir.division);
+      if (keyHeirs.length > 0) this.#keyHeirs.set(lease, keyHeirs);
       const part = divideLease(lease, keyHeirs, heir);
       if (part !== undefined) yield encodeRecord(leaseRecords, numberToName(part.id), { ...part, isInherited: true });
     }
@@ -395,8 +419,7 @@ export class LeaseTable implements Table {
     return keys;
   }
 
-  #index(lease: Lease): void {
-    const before = this.#byId.get(lease.id);
+  #index(lease: Lease, before: Lease | undefined): void {
     this.#byId.set(lease.id, lease);
     if (before === undefined) this.#ids.add(lease.id);
     if (before === undefined && lease.isInherited) this.#inherited += 1;
@@ -409,8 +432,16 @@ export class LeaseTable implements Table {
     this.#deadlines.set(lease.id, lease.deadlineMs);
     this.#links += lease.links.length - (before?.links.length ?? 0);
     this.#linksOfCuts += (lease.linksOfCuts ?? 0) - (before?.linksOfCuts ?? 0);
-    this.#detailBytes += detailBytesOf(lease) - detailBytesOf(before);
-    if (lease.claim !== undefined && before?.claim === undefined) this.#locks.append(lease.claim);
+    this.#detailBytes += detailBytesOf(lease) - (before === undefined ? 0 : detailBytesOf(before));
+  }
+
+  /** Empties the indexes, which is much faster than removing each part from them. */
+  #clear(): void {
+    for (const index of [this.#byId, this.#ids, this.#byPrincipal, this.#deadlines, this.#locks]) index.clear();
+    this.#inherited = 0;
+    this.#links = 0;
+    this.#linksOfCuts = 0;
+    this.#detailBytes = 0;
   }
 
   /** Returns the claim that holds a lock in place of this part's claim, if any. */
@@ -435,6 +466,6 @@ function isBounded({ header }: ApplyContext): boolean {
   return hasRule(header, 'boundedExpiry');
 }
 
-function detailBytesOf({ claim, namespace = '' }: Partial<Lease> = {}): number {
+function detailBytesOf({ claim, namespace = '' }: Lease): number {
   return namespace.length + (claim === undefined ? 0 : PART_BYTES + claim.name.length + claim.value.length);
 }

@@ -15,8 +15,20 @@ export type ClaimState = 'held' | 'waiting' | 'gone';
 export class LockTable {
   readonly #queues = new Map<string, Claim[]>();
   /** The keys of `#queues`, sorted. Map keys sort as their bytes do. */
-  readonly #names = new SortedSet<string>();
-  #claims = 0;
+  readonly #names: SortedSet<string>;
+  #claims: number;
+
+  /** The claims may be in any order. */
+  constructor(claims: readonly Claim[]) {
+    for (const claim of claims) {
+      const queue = this.#queues.get(claim.name);
+      if (queue === undefined) this.#queues.set(claim.name, [claim]);
+      else queue.push(claim);
+    }
+    for (const queue of this.#queues.values()) if (queue.length > 1) queue.sort((a, b) => a.token - b.token);
+    this.#names = new SortedSet([...this.#queues.keys()].sort());
+    this.#claims = claims.length;
+  }
 
   /** The number of claims of all locks. */
   get claims(): number {
@@ -55,6 +67,12 @@ export class LockTable {
     this.#claims -= queue.splice(place, 1).length;
     if (queue.length === 0 && this.#queues.delete(name)) this.#names.delete(name);
     return place < permits ? queue[permits - 1] : undefined;
+  }
+
+  clear(): void {
+    this.#queues.clear();
+    this.#names.clear();
+    this.#claims = 0;
   }
 }
 

@@ -10,12 +10,18 @@ const BLOCK_LENGTH_MAX = 512;
 export class SortedSet<Item extends number | string> {
   readonly #blocks: Item[][] = [];
 
-  /** The item must not be in the set. */
+  constructor(items: Iterable<Item> = []) {
+    for (const item of items) this.add(item);
+  }
+
+  /** The item must not be in the set. A new highest item needs no search. */
   add(item: Item): void {
-    if (this.#blocks.length === 0) return void this.#blocks.push([item]);
-    const at = Math.min(this.#blockOf(item), this.#blocks.length - 1);
+    const highest = this.#blocks.at(-1)?.at(-1);
+    if (highest === undefined) return void this.#blocks.push([item]);
+    const at = item > highest ? this.#blocks.length - 1 : this.#blockOf(item);
     const block = this.#blocks[at] as Item[];
-    block.splice(placeIn(block, item), 0, item);
+    if (item > highest) block.push(item);
+    else block.splice(placeIn(block, item), 0, item);
     if (block.length > BLOCK_LENGTH_MAX) this.#blocks.splice(at + 1, 0, block.splice(BLOCK_LENGTH_MAX / 2));
   }
 
@@ -25,6 +31,10 @@ export class SortedSet<Item extends number | string> {
     const block = this.#blocks[at] as Item[];
     block.splice(placeIn(block, item), 1);
     if (block.length === 0) this.#blocks.splice(at, 1);
+  }
+
+  clear(): void {
+    this.#blocks.length = 0;
   }
 
   /** Yields the items from `start` on. The set must not change meanwhile. */

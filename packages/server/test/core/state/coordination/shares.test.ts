@@ -8,10 +8,11 @@ import {
   LEASES_PER_GROUP_MAX,
   NO_KEY,
 } from '@kvorum/common';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   atomic,
   execute,
+  fence,
   grant,
   GROUP,
   leased,
@@ -28,6 +29,8 @@ import {
 } from '@kvorum/test-support/core/rig';
 import { b, put, remove } from '@kvorum/test-support/core/values';
 import { Division } from '../../../../src/core/state/division.ts';
+import { DELETE, PUT, SegmentCursor } from '../../../../src/core/state/history/segment.ts';
+import { LockTable } from '../../../../src/core/state/leases/lock-table.ts';
 import { GROUP_RECORD, SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
 
 const headerOf = (shares: number, clusterVersion = 8) => ({ ...VERSION_5, shares, clusterVersion });
@@ -104,6 +107,41 @@ describe('leases', () => {
     const removed = [...first, ...rig.takeEvents()].map((each) => each.split(' ')).filter(([, kind]) => kind === event);
     expect(removed.map(([, , key]) => key).sort()).toEqual(keys);
     expect([rig.state.coordination.leases.size, rig.get('k003499')]).toEqual([1, 'kept']);
+  });
+
+  it('with many keys name their revoker in the history of each, also after a restart', () => {
+    const rig = rigOf(1);
+    rig.run(grant(1));
+    leaseKeys(rig, names(2500));
+    rig.apply([{ ...execute([{ ...revoke(1), type: 'lease-break' }], 7), author: 'revoker' }]);
+    rig.reopen().apply([{ ...execute([put('k002499', 'new')], 8), author: 'writer' }], 0, 0, 0);
+    while (rig.state.coordination.leases.size > 0) rig.tick(1);
+
+    const { table } = rig.state.coordination.history;
+    const counts: Record<string, number> = {};
+    for (let number = table.summary.openNumber; table.segment(number) !== undefined; number -= 1)
+      for (const change = new SegmentCursor(table.segment(number).bytes); change.next();)
+        counts[`${change.kind} ${change.author}`] = (counts[`${change.kind} ${change.author}`] ?? 0) + 1;
+    expect(counts).toEqual({ [`${PUT} `]: 2500, [`${DELETE} revoker`]: 2500, [`${PUT} writer`]: 1 });
+  });
+
+  it('have the same properties however they came about, which keeps a large table fast', () => {
+    const rig = rigOf(1);
+    rig.runAll([grant(1), { ...grant(2), key: b('namespace') }, lock('l', 3), lock('l', 4)]);
+    const shapes = () => Array.from(rig.state.coordination.tables.leases.all, (lease) => Object.keys(lease).join());
+    const granted = shapes();
+    rig.reopen();
+    expect(new Set([...granted, ...shapes()]).size).toBe(1);
+  });
+
+  it('are not removed one by one from the queues by a fence', () => {
+    const rig = rigOf(1);
+    rig.runAll(numbers(1, 100).map((id) => lock('l', id)));
+    const removals = vi.spyOn(LockTable.prototype, 'remove');
+    onTestFinished(() => removals.mockRestore());
+    rig.run(fence());
+    expect(removals).not.toHaveBeenCalled();
+    expect([rig.state.coordination.leaseBytes, rig.reopen().state.coordination.leases.size]).toEqual([0, 0]);
   });
 
   it('are refused with the limits of the cluster', () => {

@@ -211,10 +211,7 @@ describe('a cut', () => {
     groups.at(1).runAll([grant(1), putWith(staying, leased(1)), grant(2), putWith(moving, leased(2)), lock(moving, 3)]);
     groups.split(2);
     const idsIn = (group: GroupId) =>
-      groups
-        .at(group)
-        .state.coordination?.tables.leases.inOrder()
-        .map(({ id }) => id);
+      Array.from(groups.at(group).state.coordination.tables.leases.after(0), ({ id }) => id);
     expect([idsIn(1), idsIn(2)]).toEqual([[1, 2, 3].map(leaseId), [2, 3].map(leaseId)]);
   });
 
