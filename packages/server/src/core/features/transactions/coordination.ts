@@ -51,7 +51,7 @@ import type {
   TransactionOutcome,
   Verdict,
 } from '@kvorum/common/internal';
-import { extended, layoutAfter, NARROW, reasonOf } from '@kvorum/common/internal';
+import { extended, layoutAfter, NARROW, reasonOf, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
 import { mark } from '../../support/marks.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { nodeRequest, soleOutcome } from '../../messages/sole-command.ts';
@@ -337,7 +337,8 @@ export class Coordination {
     const sender = request.principal === undefined ? { reservation } : { reservation, principal: request.principal };
     let left = this.#shares.shares.length;
     for (const share of this.#shares.shares) {
-      const keys = keysOf(share);
+      // A share may have more keys than a reservation. Its writes come last, and are the likeliest to conflict.
+      const keys = keysOf(share).slice(-RESERVED_KEYS_MAX);
       const command = { type: 'reserve', key: keys[0] as Uint8Array, reads: [], writes: keys } as const;
       this.#dependencies.host.sendToLeader(extended(nodeRequest(share.group, command, 0, request.splits), sender), {
         reply: () => {

@@ -1,6 +1,7 @@
 /** The rules are those in the header of reservations.ts. A round is 100 ms. */
 import type { Command } from '@kvorum/common';
 import { encodeCommands } from '@kvorum/common';
+import { hiddenKinds, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import { step } from '@kvorum/test-support/core/rig';
 import { b, casVersion, put } from '@kvorum/test-support/core/values';
@@ -199,6 +200,22 @@ describe('a transaction across groups', () => {
     groups.rounds(10);
     expect([groups.submit(request).state, groups.values(A, C)]).toEqual(['rejected', [undefined, undefined]]);
     expect(groups.write({ ...putting(A, B, C), yields: true }).state).toBe('committed');
+  });
+
+  it('with more keys in a group than a reservation holds waits for a gap at its last keys, or else is busy', () => {
+    const groups = new Groups();
+    groups.reserve(1, C);
+    const many = Array.from({ length: RESERVED_KEYS_MAX }, (_, at) => `${C}${at}`);
+    const hidden = `${hiddenKinds.named}1${A}marker`;
+    const early = groups.write(putting(A, C, ...many, hidden));
+    groups.rounds(2);
+    expect([early.state, groups.intents]).toEqual(['busy', [0, 0, 0]]);
+    const transaction = groups.write(putting(A, ...many, C, hidden));
+    groups.rounds(2);
+    expect(transaction.state).toBe('waiting');
+    groups.within(1, put(C, 'first'));
+    groups.rounds(1);
+    expect([transaction.state, groups.values(C)]).toEqual(['committed', ['v']]);
   });
 
   it('commits ahead of later reservations, and locks nothing while it waits', () => {
