@@ -209,7 +209,7 @@ export const defaultLimits = {
   pendingReadsPerGroupMax: 65_536,
   /** Values that a node reads in one turn of the event loop. */
   readBytesPerTurnMax: 2 * 1024 * 1024,
-  /** The reply to a batch of gets ends with the value that reaches this size. */
+  /** The reply to a batch of gets ends with the value that reaches this size per share, up to four shares. */
   readBytesPerReplyMax: 256 * 1024,
   /** Log entries that all groups of a node apply in one turn. This bounds replay after a restart. */
   applyBytesPerTurnMax: 1024 * 1024,

@@ -57,6 +57,12 @@ export class GroupLimits {
     return this.share(this.#limits.pendingReadsPerGroupMax);
   }
 
+  /** The size that ends the reply to a batch of gets. Like a run of pages, it leaves room in its connection. */
+  get replyBytesMax(): number {
+    const { readBytesPerReplyMax: stated, readBytesPerConnectionMax } = this.#limits;
+    return Math.min(this.share(stated), Math.max(stated, readBytesPerConnectionMax / 2));
+  }
+
   get acceptsInFlightMax(): number {
     return this.share(this.#limits.acceptsInFlightMax);
   }

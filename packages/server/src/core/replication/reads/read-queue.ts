@@ -11,17 +11,7 @@
  * splits; an admitted read counts against `pendingReadsMax` until it finishes, which it does once; a read whose
  * destination is over budget is refused without being read.
  */
-import type {
-  GetBlock,
-  GroupReply,
-  GroupRequest,
-  Limits,
-  Query,
-  ReadReply,
-  Served,
-  Version,
-  Versioned,
-} from '@kvorum/common';
+import type { GetBlock, GroupReply, GroupRequest, Query, ReadReply, Served, Version, Versioned } from '@kvorum/common';
 import { GetCursor, NumberMap } from '@kvorum/common';
 import { extended } from '@kvorum/common/internal';
 import { invariant } from '@kvorum/consensus';
@@ -83,7 +73,6 @@ function isLocal(read: Read): read is LocalRead {
 
 export class ReadQueue {
   readonly #seat: LogSeat;
-  readonly #limits: Limits;
   readonly #state: GroupState;
   readonly #sink: ReplySink;
   readonly #now: LogTime;
@@ -120,7 +109,6 @@ export class ReadQueue {
 
   constructor(seat: LogSeat, state: GroupState, sink: ReplySink, now: LogTime, credit: CreditState) {
     this.#seat = seat;
-    this.#limits = seat.settings.limits;
     this.#state = state;
     this.#sink = sink;
     this.#now = now;
@@ -400,7 +388,8 @@ export class ReadQueue {
       bytes += answer.found?.value.length ?? 0;
     };
     let isCold = false;
-    for (const get = new GetCursor(query); bytes < this.#limits.readBytesPerReplyMax && get.next();)
+    const { replyBytesMax } = this.#seat.limits;
+    for (const get = new GetCursor(query); bytes < replyBytesMax && get.next();)
       if (!isWarm(readOne, get)) isCold = true;
     if (isCold) throw COLD;
     return { type: 'values', found, served };
