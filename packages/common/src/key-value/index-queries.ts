@@ -97,7 +97,7 @@ export interface IndexEntry {
   readonly version: Version;
   /** The entry's value: the record's key without the bucket's prefix. */
   readonly holder: Uint8Array;
-  /** The record, if this group has it. The reader knows from the layout whether another group may have it. */
+  /** The record, if this group has it. A page of a range may also leave out large records. */
   readonly record: Versioned | undefined;
   /** True only if this group has the record, which lists the entry and has no mark of its own. */
   readonly isListed: boolean;

@@ -29,6 +29,9 @@ export interface IndexSource {
   readonly hasStaleLists?: boolean;
 }
 
+/** A client reads this many records at once, so a page with fewer would cost it more round trips than it saves. */
+const RECORDS_PER_PAGE_MIN = 64;
+
 export function answerIndexQuery(source: IndexSource, query: IndexQuery): IndexAnswer {
   switch (query.type) {
     case 'index-marks': {
@@ -57,7 +60,10 @@ export function stateOf(index: Registration | undefined, isRestoring: boolean): 
   return isRestoring ? { since, isVerified, newestMark, isRestoring } : { since, isVerified, newestMark };
 }
 
-/** Adds the details to the entries, and ends the page earlier if they fill it. */
+/**
+ * Adds the details to the entries, and ends the page earlier if they fill it. If a few large records fill it, the other
+ * entries follow without details instead.
+ */
 function entriesAnswer(
   { indexes, keys, overdue, isRestoring, hasStaleLists }: IndexSource,
   query: IndexEntryQuery | IndexEntriesQuery,
@@ -87,6 +93,9 @@ function entriesAnswer(
     bytes += indexEntryBytes(entry);
     bytesRead += listed.reduce((sum, { length }) => sum + length, stored?.value.length ?? 0);
   });
+  if (detail === 'records' && entries.length < RECORDS_PER_PAGE_MIN)
+    for (const { key, version, value } of found.slice(entries.length))
+      entries.push({ key, version, holder: value as Uint8Array, record: undefined, isListed: false });
   // A reverse page continues below its last key. A forward page continues at the first key that was left out.
   const isReverse = type === 'index-entries' && query.reverse;
   const next = entries.length === found.length ? pageNext : (isReverse ? entries.at(-1) : found[entries.length])?.key;

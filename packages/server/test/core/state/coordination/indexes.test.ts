@@ -391,12 +391,20 @@ describe('the queries', () => {
 
   it.each([false, true])('end a page that records fill (reverse: %s)', (reverse) => {
     const rig = registered();
-    for (const id of ['a', 'b', 'c']) rig.runAll([putUser(id, [id]), put(`users/${id}`, 'x'.repeat(40_000))]);
+    const ids = Array.from({ length: 100 }, (_, at) => String(100 + at));
+    for (const id of ids) rig.runAll([putUser(id, [id]), put(`users/${id}`, 'x'.repeat(800))]);
     const first = entriesOf(rig, { reverse });
     const second = entriesOf(rig, { reverse, [reverse ? 'end' : 'key']: first.next });
-    expect([first, second].map(({ entries }) => entries.map(({ holder }) => text(holder)).join(''))).toEqual(
-      reverse ? ['cb', 'a'] : ['ab', 'c'],
-    );
+    const entries = [...first.entries, ...second.entries];
+    expect(entries.map(({ holder }) => text(holder))).toEqual(reverse ? ids.toReversed() : ids);
+    expect([second.entries.length > 0, entries.every(({ record }) => record !== undefined)]).toEqual([true, true]);
+  });
+
+  it('go on without records once a few large ones have filled a page', () => {
+    const rig = registered();
+    for (const id of ['a', 'b', 'c']) rig.runAll([putUser(id, [id]), put(`users/${id}`, 'x'.repeat(40_000))]);
+    const { entries, next } = entriesOf(rig, {});
+    expect([entries.map(({ record }) => record?.value.length), next]).toEqual([[40_000, 40_000, undefined], undefined]);
   });
 
   it('read the marks of a pin as they were', () => {
