@@ -237,3 +237,10 @@ it('keeps the leaves short while one transaction adds many entries', () => {
     expect(keys.filter((key) => tree.get(prefix + key) === key).sort()).toEqual(left);
   }
 });
+
+it('fills the pages of a stream that grows one entry at a time to more than 85 %', () => {
+  const store = new MemoryStore();
+  for (const ms of seedsUpTo(600)) store.call('xadd', 'key', `${ms}`, 'field', 'v'.repeat(40));
+  const pages = [...store.keys.values()].filter(({ length }) => length > PAGE_BYTES / 4);
+  expect(pages.join('').length / pages.length).toBeGreaterThan(0.85 * PAGE_BYTES);
+});

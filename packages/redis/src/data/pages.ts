@@ -166,8 +166,7 @@ export class Pages implements NodeSource {
   /** Writes the head and the changed pages. */
   store(collection: Collection, owner: string): void {
     const tops = treesOf(collection).flatMap(({ top }, at) => {
-      // Pending entries are appended, so their pages need no room for insertions.
-      let nodes = this.#settle(top, collection.type === 'stream' && at > 0);
+      let nodes = this.#settle(top, fillOf(collection, at));
       // A large entry gets a page of its own, so that the head stays small.
       while (nodes.length > 1 || (nodes[0]?.height === 0 && nodes[0].bytes > PAGE_BYTES))
         nodes = split(nodeOf((nodes[0] as Node).height + 1, nodes.map(this.#write)));
@@ -266,15 +265,15 @@ export class Pages implements NodeSource {
   }
 
   /** Writes the changed nodes below this one, and returns the nodes that take its place. */
-  #settle(node: Node, isDense: boolean): Node[] {
-    if (node.height === 0) return split(node, isDense);
+  #settle(node: Node, fill: Fill): Node[] {
+    if (node.height === 0) return split(node, fill);
     const children: Node[] = [];
     for (const child of node.items as Node[]) {
       if (child.stamp !== '') children.push(child);
-      else for (const part of this.#settle(child, isDense)) children.push(this.#write(part));
+      else for (const part of this.#settle(child, fill)) children.push(this.#write(part));
     }
     node.items = children;
-    return split(node, isDense);
+    return split(node, fill);
   }
 
   readonly #write = (node: Node): Node => {
@@ -302,28 +301,48 @@ export function bytesOfItem(item: Entry | Node): number {
 }
 
 /**
- * Halves a node until each part fits into a page. A dense split cuts at a whole number of pages, which leaves them
- * nearly full. An inner part keeps two children, so that long separators cannot stop the tree.
+ * How a split fills its pages:
+ * - `half` leaves room for insertions in each.
+ * - `dense` spreads the items evenly over as few pages as possible, for a tree that mostly grows by runs of entries.
+ * - `left` fills all pages but the last, for a tree that only grows at its end. Each append rewrites that last page.
  */
-function split(node: Node, isDense = false): Node[] {
+type Fill = 'half' | 'dense' | 'left';
+
+function fillOf({ type }: Collection, treeIndex: number): Fill {
+  if (type !== 'stream') return 'half';
+  return treeIndex === 0 ? 'left' : 'dense';
+}
+
+/** Returns the size that the first of a node's two parts aims at. */
+function firstPartBytes(bytes: number, fill: Fill): number {
+  if (fill === 'half') return bytes / 2;
+  const pages = Math.ceil(bytes / DENSE_PAGE_BYTES);
+  return Math.floor(pages / 2) * (fill === 'left' ? DENSE_PAGE_BYTES : bytes / pages);
+}
+
+/**
+ * Cuts a node in two until each part fits into a page. An inner part keeps two children, so that long separators cannot
+ * stop the tree.
+ */
+function split(node: Node, fill: Fill = 'half'): Node[] {
   const { height, separator, page } = node;
+  if (height === 0 && node.bytes <= PAGE_BYTES) return [node];
   const items = node.items as (Entry | Node)[];
   const least = height === 0 ? 1 : 2;
   const sizes = items.map(bytesOfItem);
   const bytes = sizes.reduce((sum, size) => sum + size, 0);
   if (bytes <= PAGE_BYTES || items.length < 2 * least) return [node];
-  const parts = isDense ? Math.ceil(bytes / DENSE_PAGE_BYTES) : 2;
-  let half = (bytes * Math.floor(parts / 2)) / parts;
+  let roomBytes = firstPartBytes(bytes, fill);
   const middle = sizes.findIndex((size) => {
-    half -= size;
-    return half < 0;
+    roomBytes -= size;
+    return roomBytes < 0;
   });
   const cut = Math.min(Math.max(middle, least), items.length - least);
   const [last, first] = [items[cut - 1], items[cut]] as [Entry, Entry | Node];
   const between = 'count' in first ? first.separator : shortestBetween(last[0], first[0]);
   const part = (start: number, end?: number) => items.slice(start, end) as Entry[] | Node[];
   return [nodeOf(height, part(0, cut), separator, page), nodeOf(height, part(cut), between)].flatMap((each) =>
-    split(each, isDense),
+    split(each, fill),
   );
 }
 
@@ -331,19 +350,34 @@ export function encodeNode({ height, items }: Node): string {
   let text = '';
   if (height === 0) for (const [key, value] of items as Entry[]) text += `${key.length}:${key}${value.length}:${value}`;
   else
-    for (const { separator, page, stamp, count, bytes } of items as Node[])
-      text += encodeItems([separator, `${page},${stamp},${count},${bytes}`]);
+    for (const { separator, page, stamp, count, bytes } of items as Node[]) {
+      const reference = `${page},${stamp},${count},${bytes}`;
+      text += `${separator.length}:${separator}${reference.length}:${reference}`;
+    }
   return text;
 }
 
 export function decodeNode(height: number, text: string, start: number): Entry[] | Node[] {
   const pairs = inPairs(parseItems(text, start) ?? incomplete());
   if (height === 0) return pairs;
-  return pairs.map(([separator, reference]) => {
-    const [page, stamp = '', count, bytes] = reference.split(',') as [string, string | undefined, string, string];
-    // The fields have the order of `nodeOf`, so that all nodes share one shape in V8.
-    return { height: height - 1, separator, page: +page, stamp, count: +count, bytes: +bytes, items: undefined };
-  });
+  return pairs.map((pair) => decodeChild(height - 1, pair[0], pair[1]));
+}
+
+/** Each command decodes up to a page of children for each level, and `String.split` would double that time. */
+function decodeChild(height: number, separator: string, reference: string): Node {
+  const stampStart = reference.indexOf(',') + 1;
+  const countStart = reference.indexOf(',', stampStart) + 1;
+  const bytesStart = reference.indexOf(',', countStart) + 1;
+  // The fields have the order of `nodeOf`, so that all nodes share one shape in V8.
+  return {
+    height,
+    separator,
+    page: +reference.slice(0, stampStart - 1),
+    stamp: reference.slice(stampStart, countStart - 1),
+    count: +reference.slice(countStart, bytesStart - 1),
+    bytes: +reference.slice(bytesStart),
+    items: undefined,
+  };
 }
 
 /**
