@@ -125,9 +125,11 @@ it('keeps a short script on the event loop although a busy machine interrupts so
   places.threadOutcome = { type: 'done' } as Outcome;
   places.hasTime = () => false;
   for (let runs = 0; runs < 200; runs += 1) await places.run(script);
-  places.hasTime = () => places.counts.loop % 40 !== 0;
-  for (let runs = 0; runs < 1000; runs += 1) await places.run(script);
-  expect(places.counts.loop).toBeGreaterThan(800);
+  expect(places.counts.loop).toBeLessThan(30);
+  places.counts.loop = 0;
+  places.hasTime = () => places.counts.loop % 20 !== 0;
+  for (let runs = 0; runs < 200; runs += 1) await places.run(script);
+  expect(places.counts.loop).toBeGreaterThan(160);
 });
 
 it('hands over a script whose key needs a wait, even if it catches the error', async () => {

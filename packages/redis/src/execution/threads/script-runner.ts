@@ -37,6 +37,12 @@ export interface EventLoop {
   readonly pageCache: DraftHost['pageCache'];
 }
 
+interface LoopRun {
+  readonly outcome: Outcome;
+  /** Whether the clock has ended the run, rather than a meter or a read. */
+  readonly wasLate: boolean;
+}
+
 /** The most scripts of a short batch. A longer batch shares one hand-over among many, and uses another core. */
 const SCRIPTS_MAX = 8;
 /** The size of the requests of a short batch. */
@@ -65,12 +71,12 @@ export class ScriptRunner {
     const mayTryLoop = shas.every((sha) => records.mayTryLoop(sha));
     const lua = mayTryLoop ? await this.#startLua(batch) : undefined;
     if (lua !== undefined && !this.#loop.turns.isTurnUsedUp) {
-      const outcome = await this.#runOnLoop(lua, batch, run);
+      const { outcome, wasLate } = await this.#runOnLoop(lua, batch, run);
       if (outcome.type === 'done' || outcome.type === 'failed') {
         for (const sha of shas) records.onEndedOnLoop(sha);
         return outcome;
       }
-      for (const sha of shas) records.onHandedOver(sha);
+      for (const sha of shas) records.onHandedOver(sha, wasLate);
     }
     const outcome = await this.#thread.run(batch, run);
     const ending = outcome.type === 'assumed' ? outcome.outcome : outcome;
@@ -83,9 +89,14 @@ export class ScriptRunner {
     return this.#lua;
   }
 
-  #runOnLoop(lua: MeteredLua, batch: Batch, { readNow, holdReplies }: ScriptRun): Promise<Outcome> {
+  #runOnLoop(lua: MeteredLua, batch: Batch, { readNow, holdReplies }: ScriptRun): Promise<LoopRun> {
     const { turns, pageCache } = this.#loop;
-    return turns.run((hasTime) => {
+    return turns.run((isInTime) => {
+      let wasLate = false;
+      const hasTime = (): boolean => {
+        wasLate ||= !isInTime();
+        return !wasLate;
+      };
       let chargedBytes = 0;
       const charge = (bytes: number): void => {
         chargedBytes += bytes;
@@ -95,7 +106,9 @@ export class ScriptRunner {
         charge(READ_BYTES * needs.length);
         return readNow(needs);
       };
-      return runBatch(batch, { pageCache, hasTime, read, charge, holdReplies, evaluate: lua.evaluate.bind(lua) });
+      const evaluate = lua.evaluate.bind(lua);
+      const outcome = runBatch(batch, { pageCache, hasTime, read, charge, holdReplies, evaluate });
+      return { outcome, wasLate };
     });
   }
 }
