@@ -233,6 +233,19 @@ describe('the fixture of format 2', () => {
     for (const [words, reply] of exchanges) expect(await redis.call(...words)).toBe(encodeReply(reply, 2));
   });
 
+  /** The fixture's stream was split in half. A split now fills the first page, which thus takes the second entry. */
+  function withStreamSplitAsToday(): [string, string][] {
+    const keys = new Map(stored);
+    const edit = (key: string, change: (text: string) => string) => keys.set(key, change(keys.get(key) as string));
+    const head = (keys.get('stream') as string).replace('redis-2:stream', '');
+    const idOf = (sequence: string) => `16:\0\0\0\0\0\0\0\x05\0\0\0\0\0\0\0${sequence}`;
+    const second = `${idOf('\x01')}710:4:text700:${b}`;
+    edit(`${head}1`, (text) => text + second);
+    edit(`${head}2`, (text) => text.replace(second, ''));
+    edit(head, (text) => text.replace(/14:1,.*/s, `15:1,T6Qfu_,2,1460${idOf('\x02')}14:2,T6Qfu_,1,730`));
+    return [...keys];
+  }
+
   it('has the bytes that its commands write today, besides ids and stamps', () => {
     const withoutRandom = (keys: [string, string][]): string[] =>
       keys.flatMap(([key, value]) => {
@@ -243,6 +256,6 @@ describe('the fixture of format 2', () => {
       });
     const store = new MemoryStore();
     for (const words of FIXTURE_COMMANDS) store.call(...words);
-    expect(withoutRandom([...store.keys])).toEqual(withoutRandom(stored));
+    expect(withoutRandom([...store.keys])).toEqual(withoutRandom(withStreamSplitAsToday()));
   });
 });
