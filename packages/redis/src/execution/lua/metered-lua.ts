@@ -40,7 +40,7 @@ export class MeteredLua {
     const runProgram = compileFunction(program, ['exports', 'require']) as (...values: unknown[]) => void;
     runProgram(exports, createRequire(process.execPath));
     await nextTurn();
-    const load: Engine['load'] = async (options) => nextTurn(await exports.load(options));
+    const load: Engine['load'] = (options) => exports.load(options).finally(nextTurn);
     const lua = await Lua.start({ load, stackBytes: STACK_BYTES }, resultBytesMax);
     await nextTurn();
     return new MeteredLua(lua);
