@@ -38,6 +38,11 @@ export const LEFT_OUT: readonly LeftOut[] = [
     reason: 'The client refuses a server of 0.2.',
   },
   {
+    file: 'packages/client/test/watch/watch.test.ts',
+    literal: 'a watch resets when the history has moved on at every member, and a mirror reports the differences',
+    reason: 'Two partitions keep more changes than the test writes, so it would wait for a reset until its timeout.',
+  },
+  {
     file: 'packages/redis/test/long-keys.test.ts',
     literal: 'before the finalize, "%s" with a key over 1,000 bytes fails without affecting its pipeline',
     reason: 'No gateway runs below cluster version 7, so the blocking command would wait.',

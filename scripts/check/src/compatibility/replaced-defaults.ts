@@ -307,4 +307,14 @@ export const REPLACED_DEFAULTS: readonly Difference[] = [
     "expected 'users/ada\\n' to be 'users#index#uemail,",
     'survives a backup and an export',
   ]),
+  ...replaced('A new directory of `open` has one partition.', [
+    'kvorum/test/process/open-sharing.release.test.ts',
+    "to contain '12 partitions'",
+    "sharing > the application's variables do not reach the server",
+  ]),
+  ...replaced('A KVORUM_URL that holds no connection URL is refused.', [
+    'client/test/tls.test.ts',
+    'holds neither a connection URL nor a directory',
+    'a connection URL > KVORUM_URL=wss://db:7 and the argument undefined mean the host 127.0.0.1',
+  ]),
 ];
