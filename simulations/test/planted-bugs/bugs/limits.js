@@ -57,7 +57,8 @@ export const limitBugs = [
       {
         at: 'ReadQueue.#serveRead',
         find: 'const bytes = payloadBytes(reply);',
-        replace: 'const bytes = payloadBytes(reply); if (200 > this.#limits.readBytesPerTurnMax) return 0;',
+        replace:
+          'const bytes = payloadBytes(reply); if (200 > this.#seat.settings.limits.readBytesPerTurnMax) return 0;',
       },
     ],
   },
