@@ -93,6 +93,15 @@ it('counts the bytes and elements that commands and libraries handle', async () 
   }
 });
 
+it('shares one budget of steps among the scripts of a batch', async () => {
+  const places = new ScriptPlaces();
+  const script = evalOf('for i = 1, 200000 do end return 1');
+  places.threadOutcome = STOPPED;
+  await places.introduce(script);
+  for (let runs = 0; runs < 3; runs += 1) expect(repliesOf(await places.run(script))).toEqual([':1\r\n']);
+  expect(await places.run(Array.from({ length: 8 }, () => script).flat())).toBe(STOPPED);
+});
+
 it('hands over a script whose turn has ended', async () => {
   const places = new ScriptPlaces();
   const script = evalOf("for i = 1, 9 do redis.pcall('incr', 'n') end return redis.call('get', 'n')");

@@ -18,8 +18,10 @@ import { TOO_SLOW, UNREAD } from '../run-batch.ts';
 import type { Engine } from './lua.ts';
 import { Lua } from './lua.ts';
 
-/** The steps of one script, including its compilation. A step takes about 3 ns, and compiling 6 steps per byte. */
-const SCRIPT_STEPS_MAX = 500_000;
+/** The steps that the scripts of a batch share. A step takes about 3 ns, and compiling takes 6 steps per byte. */
+const BATCH_STEPS = 400_000;
+/** The steps that each script adds to those of its batch. */
+const SCRIPT_STEPS = 100_000;
 /** The size of the C stack. A script that needs more fails here, and gets the larger stack of the thread. */
 const STACK_BYTES = 256 * 1024;
 
@@ -46,14 +48,18 @@ export class MeteredLua {
     return new MeteredLua(lua);
   }
 
+  beginBatch(): void {
+    this.#stepsLeft.value = BATCH_STEPS;
+  }
+
   /** Like `Lua.evaluate`. Throws `TOO_SLOW` if the script needs more steps, memory or stack than this engine has. */
   evaluate(draft: Draft, script: Script, args: Arguments): Reply {
-    this.#stepsLeft.value = SCRIPT_STEPS_MAX;
+    this.#stepsLeft.value += SCRIPT_STEPS;
     try {
       return this.#lua.evaluate(draft, script, args);
     } catch (cause) {
       if (leavesEngineIntact(cause)) throw cause;
-      this.#stepsLeft.value = SCRIPT_STEPS_MAX;
+      this.#stepsLeft.value = BATCH_STEPS;
       this.#restore();
       throw TOO_SLOW;
     }

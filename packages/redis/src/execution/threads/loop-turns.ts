@@ -14,8 +14,8 @@ export interface TurnLimits {
 }
 
 export const COMMAND_TURNS: TurnLimits = { turnMs: 20, batchMs: 20 };
-/** The meters end most scripts well before `batchMs`, which leaves room for code that V8 has not optimized yet. */
-export const SCRIPT_TURNS: TurnLimits = { turnMs: 1, batchMs: 4 };
+/** The meters end a batch of scripts well before `batchMs`, which leaves room for a busy machine and for cold code. */
+export const SCRIPT_TURNS: TurnLimits = { turnMs: 1, batchMs: 10 };
 
 export class LoopTurns {
   readonly #limits: TurnLimits;

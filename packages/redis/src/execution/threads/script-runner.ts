@@ -4,7 +4,7 @@
  *
  * 1. All scripts share a short time in each turn (loop-turns.ts), which each command checks. A batch that finds that
  *    time used up goes to the thread, so no client waits on the event loop behind the scripts of another.
- * 2. The engine meters the steps of each script (metered-lua.ts). Another count covers the bytes that its commands
+ * 2. The engine meters the steps of each batch (metered-lua.ts). Another count covers the bytes that its commands
  *    take, read, write and return. A script can catch neither limit.
  * 3. A batch that exceeds a limit loses its draft, and starts again in the thread.
  * 4. So does a batch that needs a key which cannot be read at once.
@@ -106,6 +106,7 @@ export class ScriptRunner {
         charge(READ_BYTES * needs.length);
         return readNow(needs);
       };
+      lua.beginBatch();
       const evaluate = lua.evaluate.bind(lua);
       const outcome = runBatch(batch, { pageCache, hasTime, read, charge, holdReplies, evaluate });
       return { outcome, wasLate };
