@@ -107,9 +107,15 @@ describe('progress', () => {
 
   it('includes replies to earlier requests, until a later one is answered', () => {
     const progress = new LinkProgress();
-    progress.onAnswered(1, 100);
+    progress.onAnswered(1, 3, 100);
     expect(progress.advancedMs(2)).toBe(100);
-    progress.onAnswered(3, 200);
+    progress.onAnswered(3, 3, 200);
+    expect(progress.advancedMs(2)).toBe(-Infinity);
+  });
+
+  it('excludes a reply that arrived before the request was made', () => {
+    const progress = new LinkProgress();
+    progress.onAnswered(1, 1, 100);
     expect(progress.advancedMs(2)).toBe(-Infinity);
   });
 });

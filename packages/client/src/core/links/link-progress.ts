@@ -15,6 +15,8 @@ export class LinkProgress {
   #slowMs = -Infinity;
   #highestAnswered = 0;
   #answeredMs = -Infinity;
+  /** The newest request at the time of the latest reply. Later ones have not waited behind that reply. */
+  #newestAtAnswer = 0;
   /**
    * A request that has been neither answered nor overtaken, or 0, and the shortest time that this has lasted for any.
    */
@@ -48,20 +50,22 @@ export class LinkProgress {
     this.#partial = undefined;
   }
 
-  onAnswered(id: number, nowMs: number): void {
+  onAnswered(id: number, newestId: number, nowMs: number): void {
     if (id > this.#highestAnswered) this.#highestAnswered = id;
     this.#answeredMs = nowMs;
+    this.#newestAtAnswer = newestId;
     if (this.#timedId === 0 || id < this.#timedId) return;
     this.#shortestMs = Math.min(this.#shortestMs, nowMs - this.#timedSinceMs);
     this.#timedId = 0;
   }
 
   /**
-   * Returns the last time at which a slow frame made progress or, while no request from `id` on has been answered, an
-   * earlier request was answered.
+   * Returns the last time at which a slow frame made progress or, while request `id` waited and no later one had been
+   * answered, an earlier request was answered.
    */
   advancedMs(id = 0): number {
-    const queueMs = this.#highestAnswered < id ? this.#answeredMs : -Infinity;
+    const isQueued = this.#highestAnswered < id && id <= this.#newestAtAnswer;
+    const queueMs = isQueued ? this.#answeredMs : -Infinity;
     return Math.max(this.#partial?.lastMs ?? -Infinity, this.#slowMs, queueMs);
   }
 }

@@ -441,7 +441,7 @@ export class NodeLink {
         continue;
       }
       this.#outstanding.delete(id);
-      if (!isOvertakingPing) this.#progress.onAnswered(id, nowMs);
+      if (!isOvertakingPing) this.#progress.onAnswered(id, this.#lastId, nowMs);
       if (body.type === 'refused') this.#onRefused(body, outstanding?.body);
       outstanding?.done({ type: 'reply', body });
     }
