@@ -6,6 +6,7 @@ import type {
   ErrorCode,
   GroupRequest,
   Layout,
+  Query,
   ReplyBody,
 } from '@kvorum/common';
 import {
@@ -68,6 +69,8 @@ function answering(
 ): {
   readonly core: ClientCore;
   readonly close: (node: number, reason: string) => void;
+  /** Delivers some more bytes of a frame from the node. */
+  readonly trickle: (node: number) => void;
   /**
    * Nodes that refuse connections from now on, those they have too, and nodes that leave whoever dials them waiting.
    */
@@ -111,6 +114,7 @@ function answering(
   return {
     core,
     close: (node, reason) => open.get(node)?.onClose(reason),
+    trickle: (node) => open.get(node)?.onProgress?.(false),
     refuse: (nodes, hung = []) => {
       refusing = nodes;
       hanging = hung;
@@ -691,6 +695,28 @@ describe('a scan page that its node refuses as busy', () => {
     expect(withOwnTimeout.mock.calls).toMatchObject([[{ code: 'unavailable' }]]);
     expect(done).not.toHaveBeenCalled();
     clock.advance(5000);
+    expect(done.mock.calls).toMatchObject([[{ code: 'unavailable' }, 1]]);
+  });
+});
+
+describe('a page on a slow link', () => {
+  const range = { key: encodeUtf8('k'), end: undefined };
+  const pages: Query[] = [
+    { type: 'scan', ...range, reverse: false, detail: 'values', keysMax: 1000 },
+    { type: 'history', ...range, before: undefined, sinceWallMs: 0, version: undefined, changesMax: 1000 },
+  ];
+
+  it.each(pages)('of type $type times out only once its reply has stopped arriving', (query) => {
+    const clock = new ManualClock();
+    const { core, trickle } = answering(clock, [1], () => undefined);
+    const done = vi.fn();
+    core.submit(query, 5000, done, undefined, { group: 1, splits: 0 });
+    for (let step = 0; step < 40; step += 1) {
+      clock.advance(500);
+      trickle(1);
+    }
+    expect(done).not.toHaveBeenCalled();
+    clock.advance(6000);
     expect(done.mock.calls).toMatchObject([[{ code: 'unavailable' }, 1]]);
   });
 });

@@ -9,9 +9,11 @@ import type { Clock, NodeId } from '@kvorum/common';
 import { hasPhrase } from '@kvorum/common/internal';
 import type { KnownNodes } from './known-nodes.ts';
 
+const PAGE_TYPES = new Set(['scan', 'page', 'usage', 'history', 'index-entries']);
+
 /** Whether a query or an answer of this type is one page of a range. */
 export function isPage(type: string): boolean {
-  return type === 'scan' || type === 'page' || type === 'usage' || type === 'index-entries';
+  return PAGE_TYPES.has(type);
 }
 
 export class PageBacklog {
