@@ -11,8 +11,8 @@
  * - `execute` carries the session, its lowest pending sequence (`floor`), the latest revision that the client has seen,
  *   and commands with a sequence number each.
  * - A `read` of a batch of gets is answered by `values`, in order and at one revision. The reply ends with the value
- *   that reaches `readBytesPerReplyMax`. The client requests the rest in batches of that many keys, and each key alone
- *   when one key may have caused a refusal.
+ *   that reaches the group's share of `readBytesPerReplyMax`. The client requests the rest in batches of that many
+ *   keys, and each key alone when one key may have caused a refusal.
  * - A query that asks for a run may be answered by `run`: a count, and that many replies with consecutive pages.
  * - `export` streams `page` replies and then `revision`. A page may be empty where many keys were deleted.
  * - `check-in` is answered by `checked-in`, with the state `forming`, `member`, `spare`, `elsewhere`, `not-yet` or

@@ -11,6 +11,7 @@
  * - Version 5: optionally a history span's first segment and the size of its deferred previous values (`uint` each).
  *   The group's limit on sessions (`uint`) may follow.
  * - Version 6: a `bool` if the cluster routes by whole keys.
+ * - Version 8: optionally the most log time for which the entry sweeps (`uint`). That `bool` may then be false.
  *
  * From version 8, the leader's term, the credit for downtime and the lost time (`uint` each) come right after the
  * cluster version. After a split, the kind `after-splits` and a `uint` precede each `execute`.

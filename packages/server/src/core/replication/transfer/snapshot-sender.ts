@@ -7,8 +7,8 @@
  * grow in memory, and one beyond `retainedForSnapshotBytesMax` is trimmed regardless.
  *
  * A transfer whose log was trimmed ends with a comparison, and with another if that happens again. A comparison may
- * therefore queue far more changes, in memory that the log would otherwise take. It then ends under any bursts of
- * writes that fit this queue, provided that the receiver takes changes faster on average than the group makes them.
+ * therefore queue far more changes: up to half of the log's limit, in addition to the log. It then ends under any
+ * bursts of writes that fit this queue, if the receiver takes changes faster on average than the group makes them.
  *
  * State: by receiver and group, the transfer in flight and the position from which the log is kept. Invariants: only a
  * part with changes raises the position of a transfer; the changes that all transfers have queued stay within
