@@ -11,4 +11,5 @@ export const loads = [
   { name: 'linearizable get, 1 client, 1 in flight', operation: 'get', connected: 1, outstanding: 1 },
   { name: 'put of 4 KiB, 8 clients, 100 in all', operation: 'put', connected: 8, outstanding: 100, valueBytes: 4096 },
   { name: 'linearizable get, 1 client, 1,000 in flight', operation: 'get', connected: 1, outstanding: 1000 },
+  { name: 'linearizable get, 16 clients, 1 each', operation: 'get', connected: 16, outstanding: 16 },
 ];
