@@ -25,6 +25,7 @@ const TEST_COMMANDS = {
   'redis-tools': ['redis-cli', '--version'],
   seaweedfs: ['weed', 'version'],
   strace: ['strace', '-V'],
+  wine: ['wine', '--version'],
 } as const;
 
 /** The environment of those commands. Debian installs the proxies in /usr/sbin, where their tests also look. */

@@ -42,6 +42,20 @@ const DEFINITIONS: readonly Definition[] = [
     needs: [],
   },
   {
+    name: 'windows',
+    summary: 'Node.js for Windows under Wine, with a kill and a restart',
+    lane: 'main',
+    pattern: /\/test\/install\/windows\./,
+    needs: ['wine'],
+  },
+  {
+    name: 'platforms',
+    summary: 'package managers, bundlers, Next.js, PM2 and a single executable',
+    lane: 'main',
+    pattern: /\/test\/install\/platforms\//,
+    needs: [],
+  },
+  {
     name: 'install',
     summary: 'every way of installing',
     lane: 'main',
