@@ -197,7 +197,7 @@ export default tseslint.config(
         {
           patterns: [
             {
-              regex: '^@kvorum/(?!common(/internal)?$|client/text/internal$)|^\\.\\./\\.\\./wiring/',
+              regex: '^@kvorum/(?!common(/internal)?$|client/(text|held-files)/internal$)|^\\.\\./\\.\\./wiring/',
               message: 'See "Who may import whom" in CONTRIBUTING.md.',
             },
           ],

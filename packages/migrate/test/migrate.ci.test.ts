@@ -2,7 +2,7 @@ import { createReadStream, readdirSync, readFileSync, rmSync, truncateSync, writ
 import path from 'node:path';
 import { claimDirectory } from '@kvorum/server';
 import { Noise } from '@kvorum/testing';
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import type { Contents } from '@kvorum/test-support/fixture';
 import { fingerprint, hex, unpack } from '@kvorum/test-support/fixture';
 import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
@@ -25,7 +25,7 @@ const at = (name: string) => path.join(input, name);
 function lockAsRunning(directory: string) {
   const own = claimDirectory(temporaryDirectory());
   writeFileSync(path.join(directory, 'LOCK'), readFileSync(path.join(own.path, 'LOCK')));
-  own.release();
+  onTestFinished(() => own.release());
 }
 
 async function migrated(nodes: string): Promise<Contents> {

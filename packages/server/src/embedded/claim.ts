@@ -79,11 +79,14 @@ function inUse(directory: string): KvorumError {
   const pid = runningOwner(directory);
   const owner = pid === undefined ? 'a process in another container' : `process ${pid}`;
   const lock = readLockFile(directory);
+  // Release 0.7 has left only a pid, which only Linux tells from that of a later process.
+  const mayBeReused = lock.runFolder === undefined && process.platform !== 'linux';
+  const ifReused = mayBeReused ? '. If that process is no Kvorum server, delete the file LOCK' : '';
   if ('holdPort' in lock) {
     return new KvorumError(
       'unavailable',
       `${directory} is in use by ${owner}, a server of release 0.7 that every user of the machine can reach; stop all ` +
-        'programs that have opened the directory with that release, and then open it again',
+        `programs that have opened the directory with that release, and then open it again${ifReused}`,
     );
   }
   const access = isRunFolderName(lock.runFolder)
@@ -99,8 +102,6 @@ function inUse(directory: string): KvorumError {
     access === undefined
       ? 'which open() has started, but which does not answer; if it is paused or its disk hangs, resume or stop it'
       : 'which does not share it; if that is "kvorum server" or "kvorum local", stop it or open its kvorum:// URL';
-  // Only Linux tells a crashed server from a later process with its pid.
-  const ifReused = process.platform === 'linux' ? '' : '. If that process is no Kvorum server, delete the file LOCK';
   return new KvorumError(
     'unavailable',
     `${directory} is in use by ${owner}, ${cause}. ` +

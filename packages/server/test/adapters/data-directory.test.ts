@@ -3,10 +3,12 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
   chmodSync,
+  cpSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -17,6 +19,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { isLinux, isPosix } from '@kvorum/test-support/servers/platform';
 import { claimDirectory, DirectoryInUse, DirectoryUnusable } from '../../src/adapters/storage/data-directory.ts';
+import { RunFolder } from '../../src/adapters/storage/run-folder.ts';
 
 let base: string;
 beforeEach(() => (base = mkdtempSync(path.join(tmpdir(), 'kvorum-directory-'))));
@@ -195,6 +198,41 @@ describe.runIf(isLinux).each([
     expect(readdirSync(directory)).toEqual(before);
     claimed.release();
     claimDirectory(directory).release();
+  });
+
+  it.each(['lock', '.'])('an owner keeps the directory after "%s" in its run folder was deleted', (file) => {
+    const claimed = claimDirectory(directory);
+    rmSync(path.join(directory, JSON.parse(readFileSync(lock, 'utf8')).runFolder, file), { recursive: true });
+    expect(() => claimDirectory(directory)).toThrow(`is in use by process ${process.pid}`);
+    claimed.release();
+  });
+
+  it('a lock file whose process id and start time belong to a live process is taken over', () => {
+    const claimed = claimDirectory(directory);
+    const content = readFileSync(lock);
+    claimed.release();
+    writeFileSync(lock, content);
+    claimDirectory(directory).release();
+  });
+
+  it('a claimant that has not written the lock file yet keeps others out', () => {
+    mkdirSync(directory);
+    const first = new RunFolder(directory);
+    first.showLife(true);
+    renameSync(first.path, path.join(directory, '.run-000000'));
+    expect(() => claimDirectory(directory)).toThrow('is being claimed by another process');
+    first.remove();
+    claimDirectory(directory).release();
+    expect(readdirSync(directory)).toEqual([]);
+  });
+
+  it('a copy is refused while the original runs', () => {
+    const claimed = claimDirectory(directory);
+    const copy = path.join(base, 'copy');
+    cpSync(lock, path.join(copy, 'LOCK'));
+    expect(() => claimDirectory(copy)).toThrow('If this is a copy of its directory');
+    claimed.release();
+    claimDirectory(copy).release();
   });
 
   it('a paused owner keeps the directory, and a killed one loses it with its socket', async () => {

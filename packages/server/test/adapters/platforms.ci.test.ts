@@ -14,7 +14,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { b, entries } from '@kvorum/test-support/core/values';
 import { watchSyncs } from '@kvorum/test-support/synced-directories';
 import { systemError } from '@kvorum/test-support/system-error';
-import { claimDirectory } from '../../src/adapters/storage/data-directory.ts';
+import { claimDirectory, runningOwner } from '../../src/adapters/storage/data-directory.ts';
 import { openFiles } from '../../src/adapters/storage/storage-files.ts';
 import type { Storages } from '../../src/adapters/storage/storages.ts';
 import { openStorages } from '../../src/adapters/storage/storages.ts';
@@ -122,12 +122,23 @@ describe.each(['darwin', 'win32'] as const)('on %s', (platform) => {
     expect(done).not.toHaveBeenCalled();
   });
 
-  it('the lock file keeps a second server out, and says what to do if its pid was reused', () => {
+  it('a running server of 0.7 keeps the directory, and the refusal says what to do if its pid was reused', () => {
+    const lock = path.join(directory, 'LOCK');
+    writeFileSync(lock, JSON.stringify({ pid: process.pid, startedAt: '' }));
+    expect(() => claimDirectory(directory)).toThrow(`If process ${process.pid} is not a Kvorum server, delete ${lock}`);
+    writeFileSync(lock, JSON.stringify({ pid: 2 ** 22 + 1, startedAt: '' }));
+    claimDirectory(directory).release();
+    expect(readdirSync(directory)).toEqual([]);
+  });
+
+  it('the lock keeps a second server out, but not after a crash whose pid another process has', () => {
     const claimed = claimDirectory(directory);
     const lock = path.join(directory, 'LOCK');
-    expect(() => claimDirectory(directory)).toThrow(`If process ${process.pid} is not a Kvorum server, delete ${lock}`);
+    const content = readFileSync(lock);
+    expect(() => claimDirectory(directory)).toThrow(`is in use by process ${process.pid}`);
     claimed.release();
-    writeFileSync(lock, JSON.stringify({ pid: 2 ** 22 + 1, startedAt: '' }));
+    writeFileSync(lock, content);
+    expect(runningOwner(directory)).toBeUndefined();
     claimDirectory(directory).release();
     expect(readdirSync(directory)).toEqual([]);
   });

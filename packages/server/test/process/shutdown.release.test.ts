@@ -37,10 +37,10 @@ describe.runIf(isPosix)('a SIGTERM during startup ends the server', () => {
   const whileLocking = preload(`
     import fs from 'node:fs';
     import { syncBuiltinESMExports } from 'node:module';
-    const { linkSync } = fs;
-    fs.linkSync = (...args) => {
+    const { mkdtempSync } = fs;
+    fs.mkdtempSync = (...args) => {
       process.kill(process.pid, 'SIGTERM');
-      return linkSync(...args);
+      return mkdtempSync(...args);
     };
     syncBuiltinESMExports();`);
   const beforeMain = preload(`process.kill(process.pid, 'SIGTERM');`);

@@ -44,7 +44,7 @@ function claim(directory: string, make: (directory: string) => void): DataDirect
     const unlockInSystem = lockInSystem(directory);
     try {
       checkRoom(directory);
-      const lock = lockDirectory(directory);
+      const lock = lockDirectory(directory, unlockInSystem !== undefined);
       let isReleased = false;
       return {
         path: directory,
@@ -53,11 +53,11 @@ function claim(directory: string, make: (directory: string) => void): DataDirect
           if (isReleased) return;
           isReleased = true;
           lock.release();
-          unlockInSystem();
+          unlockInSystem?.();
         },
       };
     } catch (error) {
-      unlockInSystem();
+      unlockInSystem?.();
       throw error;
     }
   } catch (error) {
@@ -116,10 +116,7 @@ function describeFault(directory: string, error: NodeJS.ErrnoException): string 
   switch (systemErrorOf(error).code) {
     case 'EACCES':
     case 'EPERM':
-      if (error.syscall === 'link') return unusable(directory, 'its file system has no hard links');
       return unusable(directory, 'no permission to write there', 'make it writable for this user');
-    case 'ENOTSUP':
-      return unusable(directory, 'its file system has no hard links');
     case 'EROFS':
       return unusable(directory, 'its file system is read-only');
     case 'ENOSPC':

@@ -1,48 +1,52 @@
 /**
- * The private folder in which the owner of a data directory keeps its sockets. Each claim has its own, with mode 0700,
- * so no process replaces a socket of another. The kernel closes a socket with its process, and every container that
- * mounts the directory can connect to it. So the socket `lock` tells whether an owner is alive.
+ * The private folder of a process that claims or owns a data directory. It holds the process's sockets and its
+ * {@link showLife sign of life}. Each claim has its own, with mode 0700, so no process replaces a socket of another.
  *
- * State: the folder's descriptor and its listening sockets.
+ * State: the folder's descriptor, its listening sockets and its sign of life.
  */
 import { closeSync, existsSync, mkdtempSync, openSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:net';
-import { createServer } from 'node:net';
 import path from 'node:path';
+import { BRIEF_WAIT_MS_MAX, retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import { isRunFolderName, RUN_FOLDER_PREFIX, socketPath } from '@kvorum/common/internal';
-import { mayBeListening } from './socket-probe.ts';
+import { DirectoryUnusable } from './directory-unusable.ts';
+import { showLife, showsLife } from './life-sign.ts';
+import { elsewhere } from './other-directory.ts';
 
-const LOCK_SOCKET = 'lock';
 /** An empty file, which tells the owner's folder from that of a process that is still claiming the directory. */
 const OWNER_MARK = 'owner';
+
+/** The run folder of another process that is alive. */
+export interface Rival {
+  readonly name: string;
+  readonly isOwner: boolean;
+}
 
 export class RunFolder {
   readonly path: string;
   readonly #servers: Server[] = [];
   #descriptor: number | undefined;
+  #endLifeSign: (() => void) | undefined;
 
-  private constructor(folder: string) {
-    this.path = folder;
-  }
-
-  static create(directory: string): RunFolder {
-    const folder = new RunFolder(mkdtempSync(path.join(directory, RUN_FOLDER_PREFIX)));
-    try {
-      folder.listen(createServer((probe) => probe.destroy()).unref(), LOCK_SOCKET);
-      return folder;
-    } catch (error) {
-      folder.remove();
-      throw error;
-    }
+  constructor(directory: string) {
+    this.path = mkdtempSync(path.join(directory, RUN_FOLDER_PREFIX));
   }
 
   get name(): string {
     return path.basename(this.path);
   }
 
+  showLife(hasFlock: boolean): void {
+    this.#endLifeSign = showLife(this, hasFlock);
+    if (this.#endLifeSign !== undefined || hasFlock) return;
+    const directory = path.dirname(this.path);
+    throw new DirectoryUnusable(
+      `the data directory ${directory} cannot be used: its file system has neither locks nor sockets; ${elsewhere(directory)}`,
+    );
+  }
+
   /** Returns the socket's path, or undefined if the system or the file system cannot have this socket. */
   listen(server: Server, name: string): string | undefined {
-    if (process.platform === 'win32') return undefined;
     this.#descriptor ??= openSync(this.path, 'r');
     // Node.js binds a socket at once, but reports a failure later.
     server.on('error', () => undefined);
@@ -53,54 +57,37 @@ export class RunFolder {
     return socket;
   }
 
+  /** Divides the other run folders of the directory by whether their processes are alive. */
+  surveyOthers(): { readonly rivals: Rival[]; readonly abandoned: string[] } {
+    const directory = path.dirname(this.path);
+    const rivals: Rival[] = [];
+    const abandoned: string[] = [];
+    for (const name of readdirSync(directory).filter((each) => isRunFolderName(each) && each !== this.name)) {
+      const folder = path.join(directory, name);
+      // Windows refuses to open a folder that is being removed.
+      const isAlive = retryIfHeldSync(() => showsLife(folder), BRIEF_WAIT_MS_MAX);
+      if (isAlive) rivals.push({ name, isOwner: existsSync(path.join(folder, OWNER_MARK)) });
+      else abandoned.push(folder);
+    }
+    return { rivals, abandoned };
+  }
+
   markAsOwner(): void {
     writeFileSync(path.join(this.path, OWNER_MARK), '', { mode: 0o600 });
-  }
-
-  /** Whether another process owns the directory, whatever the lock file says. */
-  hasOtherOwner(): boolean {
-    return this.#others().some((folder) => existsSync(path.join(folder, OWNER_MARK)) && isOwnerListening(folder));
-  }
-
-  /** Removes the folders that crashed processes have left. Only the owner of the directory may call this. */
-  removeOthers(): void {
-    for (const folder of this.#others()) removeFolder(folder);
-  }
-
-  #others(): string[] {
-    const directory = path.dirname(this.path);
-    const names = readdirSync(directory).filter((name) => isRunFolderName(name) && name !== this.name);
-    return names.map((name) => path.join(directory, name));
   }
 
   /** Accepted connections stay open. */
   remove(): void {
     for (const server of this.#servers) server.close();
+    this.#endLifeSign?.();
     if (this.#descriptor !== undefined) closeSync(this.#descriptor);
-    removeFolder(this.path);
+    removeRunFolder(this.path);
   }
 }
 
-/** Whether the process that made this run folder still listens in it. */
-export function isOwnerListening(folder: string): boolean {
-  // Unlike an absent folder, one that this user may not enter proves nothing.
-  let descriptor: number;
+export function removeRunFolder(folder: string): void {
   try {
-    descriptor = openSync(folder, 'r');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw error;
-  }
-  try {
-    return existsSync(path.join(folder, LOCK_SOCKET)) && mayBeListening(socketPath(folder, descriptor, LOCK_SOCKET));
-  } finally {
-    closeSync(descriptor);
-  }
-}
-
-function removeFolder(folder: string): void {
-  try {
-    rmSync(folder, { recursive: true, force: true });
+    retryIfHeldSync(() => rmSync(folder, { recursive: true, force: true }), BRIEF_WAIT_MS_MAX);
   } catch {
     // The next owner tries again.
   }

@@ -13,7 +13,7 @@ const PROGRAM = `
       Atomics.notify(result, 0);
     };
     const socket = require('node:net').connect({ path }, () => report(false));
-    socket.on('error', ({ code }) => report(['ECONNREFUSED', 'ENOENT', 'ENOTSOCK'].includes(code)));
+    socket.on('error', ({ code }) => report(['ECONNREFUSED', 'ENOENT', 'ENOTSOCK', 'ENOTSUP'].includes(code)));
   });`;
 
 /** Returns false only if the system says that no process listens at the path. */

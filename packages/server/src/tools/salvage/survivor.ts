@@ -184,7 +184,7 @@ function lockStopped(directory: string): () => void {
   if (pid !== undefined) throw inUse(`process ${pid}`);
   if (isInUse(directory)) throw inUse('another process');
   try {
-    return lockInSystem(directory);
+    return lockInSystem(directory) ?? (() => undefined);
   } catch (error) {
     throw error instanceof DirectoryInUse ? inUse('another process') : error;
   }
