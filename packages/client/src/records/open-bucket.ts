@@ -32,28 +32,30 @@ export interface Buckets {
     options: SchemaBucketOptions<Output, Input> & { readonly indexes: IndexDefinitions<Output> },
   ): IndexedBucket<Output, Input>;
   /**
-   * Returns a view with indexes and without a schema. The codec gives the type of the values, as in `json<User>()`.
-   *
-   * @throws `bad-request` for an invalid name or option.
-   */
-  bucket<Value, Indexes extends IndexDefinitions<Value>>(
-    name: string,
-    options: BucketOptions<Value> & {
-      readonly schema?: undefined;
-      readonly indexes: Indexes & IndexDefinitions<Value>;
-    },
-  ): IndexedBucket<Value, Value, Indexes>;
-  /**
    * Returns a view with indexes whose names and kinds the compiler does not check.
    *
    * @deprecated TypeScript infers nothing beside a type argument. Replace `bucket<User>(name, { indexes })` with
    *   `bucket(name, { codec: json<User>(), indexes })`.
    * @throws `bad-request` for an invalid name or option.
    */
-  bucket<Value>(
-    name: string,
-    options: BucketOptions<Value> & { readonly schema?: undefined; readonly indexes: IndexDefinitions<Value> },
+  bucket<Value = never>(
+    // Without a type argument, no name fits, and the next overload applies.
+    name: [Value] extends [never] ? never : string,
+    options: NoInfer<BucketOptions<Value> & { readonly schema?: undefined; readonly indexes: IndexDefinitions<Value> }>,
   ): IndexedBucket<Value, Value>;
+  /**
+   * Returns a view with indexes and without a schema. The codec gives the type of the values, as in `json<User>()`.
+   * Without a codec or an annotated function of an index, the values have the type `any`, as in `JSON.parse`.
+   *
+   * @throws `bad-request` for an invalid name or option.
+   */
+  bucket<Value = ReturnType<JSON['parse']>, Indexes extends IndexDefinitions<Value> = IndexDefinitions<Value>>(
+    name: string,
+    options: BucketOptions<Value> & {
+      readonly schema?: undefined;
+      readonly indexes: Indexes & IndexDefinitions<Value>;
+    },
+  ): IndexedBucket<Value, Value, Indexes>;
   /**
    * Returns a typed view of the keys under `name/`. It sends nothing: a bucket exists only in the client.
    *

@@ -48,7 +48,7 @@ export async function indexesInferTheirTypes(client: Client): Promise<void> {
   users.index('born').scan({ prefix: [new Date()], to: [new Date(), 'b'] });
   await client.transaction((tx) => tx.in(users).index('email').get('a'));
   const page = await users.index('email').page({ value: 'a', cursor: null });
-  typeOf(page.records[0]?.value).is<z.output<typeof schema> | undefined>(true);
+  typeOf(page.records.at(0)?.value).is<z.output<typeof schema> | undefined>(true);
   await users.page({ prefix: 'a', cursor: page.cursor });
   // @ts-expect-error The index holds strings.
   await users.index('email').count({ value: 1 });
@@ -75,6 +75,15 @@ export async function indexesInferTheirTypes(client: Client): Promise<void> {
   typeOf((await explicit.index('n').get(1))?.value).is<{ n: number } | undefined>(true);
   const indexes = { n: { unique: true, key: (value: { n: number }) => value.n } };
   await client.namespace('shop/').bucket('b', { indexes }).index('n').get(1);
+
+  const untyped = client.bucket('b', {
+    indexes: { n: { unique: true, key: (v) => v.n }, tag: { keys: (v) => v.tags } },
+  });
+  typeOf((await untyped.index('n').get(1))?.value).is<ReturnType<JSON['parse']>>(true);
+  untyped.index('n').scan({ prefix: 'a', to: 'b' });
+  untyped.index('tag').scan({ prefix: 'a', to: 'b' });
+  // @ts-expect-error The bucket has no such index.
+  untyped.index('m');
 
   const posts = client.bucket('posts', {
     codec: json<{ tags?: string[]; slugs: Set<string>; day: Date }>(),

@@ -53,13 +53,15 @@ export type IndexDefinitions<Value> = Readonly<
   Record<string, IndexDefinition<Value> | MultiValueIndexDefinition<Value>>
 >;
 
-/** The values that an index with this definition holds. */
+/** The values that an index with this definition holds; `any` if its function returns `any`. */
 export type IndexValueOf<Definition> = Definition extends
   | Readonly<Record<'key', (value: never) => infer Result>>
   | Readonly<Record<'keys', (value: never) => Iterable<infer Result> | null | undefined>>
-  ? Result extends readonly unknown[]
-    ? { readonly [Part in keyof Result]: NonNullable<Result[Part]> }
-    : NonNullable<Result>
+  ? unknown extends Result
+    ? ReturnType<JSON['parse']>
+    : Result extends readonly unknown[]
+      ? { readonly [Part in keyof Result]: NonNullable<Result[Part]> }
+      : NonNullable<Result>
   : never;
 
 /** The names of the indexes that may be unique. */
