@@ -5,17 +5,12 @@ import { open } from 'kvorum/local';
 import { startService } from './dist/service.js';
 
 // Without a directory, the data is temporary.
-const db = await open({ redis: true });
+const db = await open();
 after(() => db.close());
 
 /** Each test has a namespace, and so its own users and its own queue. */
 async function start(t, sendMail = async () => undefined) {
-  const service = await startService({
-    db: db.namespace(`${t.name}/`),
-    redis: { url: db.redisUrl },
-    sendMail,
-    port: 0,
-  });
+  const service = await startService({ db: db.namespace(`${t.name}/`), sendMail, port: 0 });
   t.after(() => service.close());
 
   async function call(path, options) {

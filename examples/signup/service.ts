@@ -5,10 +5,10 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import type { ConnectionOptions } from 'bullmq';
 import { Queue, Worker } from 'bullmq';
 import type { Namespace } from 'kvorum';
 import { KvorumError, UniqueViolationError } from 'kvorum';
+import { redisOptions } from 'kvorum/local';
 import { z } from 'zod';
 
 const BODY_BYTES_MAX = 4096;
@@ -24,21 +24,22 @@ type Reply = [status: number, body: object];
 
 interface Options {
   readonly db: Namespace;
-  readonly redis: ConnectionOptions;
   readonly sendMail: (user: User) => unknown;
   readonly port: number;
 }
 
-export async function startService({ db, redis, sendMail, port }: Options) {
+export async function startService({ db, sendMail, port }: Options) {
   const app = db.namespace('signup/');
   const users = app.bucket('users', { schema: User, indexes: { email: { unique: true, key: (user) => user.email } } });
 
   // The Redis port knows no namespaces, so BullMQ gets the prefix itself.
-  const bull = { connection: redis, prefix: `${app.prefix}bull` };
-  const queue = new Queue('{mail}', { ...bull, defaultJobOptions: JOB_OPTIONS }).on('error', console.error);
+  const prefix = `${app.prefix}bull`;
+  const forQueue = { prefix, connection: await redisOptions(app, { prefix }) };
+  const forWorker = { prefix, connection: await redisOptions(app, { prefix, worker: true }) };
+  const queue = new Queue('{mail}', { ...forQueue, defaultJobOptions: JOB_OPTIONS }).on('error', console.error);
   // This call ends the start if the token does not cover the prefix.
   await queue.count();
-  const worker = new Worker<{ id: string }>('{mail}', (job) => welcome(job.data.id), bull);
+  const worker = new Worker<{ id: string }>('{mail}', (job) => welcome(job.data.id), forWorker);
   worker.on('error', console.error).on('failed', (_job, error) => console.error(error));
 
   async function welcome(id: string): Promise<void> {

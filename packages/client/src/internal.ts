@@ -70,6 +70,7 @@ export { connectAllowingExit } from './client/connect.ts';
 export { isFileUrl, looksLikeAddress, pathOfFileUrl } from './calls/options/directory-path.ts';
 export type { Directory } from './embedded/directory.ts';
 export { openDirectory } from './embedded/open-directory.ts';
+export type { RedisEndpoint } from './client/redis-endpoint.ts';
 export { visitDirectory } from './embedded/visit-directory.ts';
 export { refuseUnknownOptions } from './calls/options/unknown-options.ts';
 export { backgroundClock, delay } from './adapters/system-clock.ts';

@@ -77,6 +77,8 @@ import {
 import { countKeys, scanKeys, scanValues } from '../keys/reads/range-reads.ts';
 import { addResult, casResult, deleteResult, putResult } from '../calls/boundary/results.ts';
 import { formatToken } from '../calls/options/session-token.ts';
+import type { RedisEndpoint } from './redis-endpoint.ts';
+import { findRedisEndpoint } from './redis-endpoint.ts';
 import { statusEvents } from './status-events.ts';
 import { isTracing, traceCall } from '../calls/boundary/tracing.ts';
 import { AtomicBuilder } from '../records/transactions/atomic-builder.ts';
@@ -450,7 +452,12 @@ export class NetworkClient implements Client {
   }
 
   accessToken(): string | undefined {
-    return this.#context.connections.transport.token?.();
+    return this.#context.connections.transport.credentials?.().token;
+  }
+
+  /** For `redisOptions`. The endpoint is that of the whole cluster, even in a namespace. */
+  redisEndpoint(): Promise<RedisEndpoint> {
+    return this.#boundary.run('redisOptions', undefined, () => findRedisEndpoint(this.#context));
   }
 
   leaderOf(group: GroupId): NodeId {

@@ -36,12 +36,13 @@ function acquire(server: EmbeddedServer, signal: AbortSignal | undefined): Promi
   });
 }
 
-/** Releases the server after the last connection. */
+/** Ties the transport to the server, which it releases after the last connection. */
 function releasing(server: EmbeddedServer, openTransport: OpenTransport): OpenTransport {
   return (onTrouble, dialMsMax) => {
     const transport = openTransport(onTrouble, dialMsMax);
     return {
       ...transport,
+      serveRedis: () => server.serveRedis(),
       closed: async (timeoutMs) => {
         await transport.closed(timeoutMs);
         const released = server.release();

@@ -7,14 +7,15 @@
  */
 import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
-import type { Request } from '@kvorum/common/internal';
+import { KvorumError } from '@kvorum/common';
+import type { RedisLogin, Request } from '@kvorum/common/internal';
 import { SocketRefused } from '../adapters/dial-trouble.ts';
 import { backgroundClock } from '../adapters/system-clock.ts';
 import { attach } from './attach.ts';
 import type { Directory } from './directory.ts';
 import { holdsStore, realPathOf } from './directory.ts';
 import { ask } from './endpoint.ts';
-import type { Hold } from './hold.ts';
+import { Hold } from './hold.ts';
 import { RedisAccess } from './redis-access.ts';
 
 /** The pause after a restart has failed, as on a full disk. */
@@ -22,7 +23,8 @@ const RESTART_PAUSE_MS = 5000;
 
 export class EmbeddedServer {
   readonly #directory: Directory;
-  readonly #redis: RedisAccess | undefined;
+  #redis: RedisAccess | undefined;
+  #servingRedis: Promise<RedisAccess> | undefined;
   /** Has no links once the server is held. A deployment may remove a link, and a restart must still find the store. */
   #realPath: string;
   #hold: Hold | undefined;
@@ -35,7 +37,7 @@ export class EmbeddedServer {
   constructor(directory: Directory, redis: boolean) {
     this.#directory = directory;
     this.#realPath = directory.path;
-    this.#redis = redis ? new RedisAccess((request) => this.#connect(request, true)) : undefined;
+    this.#redis = redis ? this.#newRedisAccess() : undefined;
   }
 
   get redisUrl(): string | undefined {
@@ -54,6 +56,28 @@ export class EmbeddedServer {
       await this.release();
       throw error;
     }
+  }
+
+  /** Opens the Redis port, also after each restart. Resolves with a function that returns the current login. */
+  async serveRedis(): Promise<() => RedisLogin> {
+    this.#servingRedis ??= this.#openRedisPort().finally(() => (this.#servingRedis = undefined));
+    const redis = await this.#servingRedis;
+    return () => redis.login;
+  }
+
+  async #openRedisPort(): Promise<RedisAccess> {
+    this.#redis ??= this.#newRedisAccess();
+    await this.#attaching;
+    // A server opens its Redis port when it grants a hold, and keeps the port after that hold's release.
+    const hold = await Hold.take(this.#realPath, true);
+    if (!(hold instanceof Hold) || hold.grant.redis === undefined)
+      throw new KvorumError('unavailable', this.#describe(this.#warning ?? 'does not answer; try again'));
+    await this.#redis.follow(hold.grant.redis).finally(() => hold.release());
+    return this.#redis;
+  }
+
+  #newRedisAccess(): RedisAccess {
+    return new RedisAccess((request) => this.#connect(request, true));
   }
 
   /** Opens a connection for the client. Rejects with the cause while the server is down. */

@@ -30,6 +30,11 @@ export class RedisAccess {
     return `redis://default:${this.#login?.password}@${LOOPBACK}:${this.#login?.port}`;
   }
 
+  /** Valid after the first `follow`. */
+  get login(): RedisLogin {
+    return this.#login as RedisLogin;
+  }
+
   /** Takes note of a server's Redis port. */
   async follow({ network, ...granted }: NonNullable<Grant['redis']>): Promise<void> {
     if (this.#relay !== undefined) return;

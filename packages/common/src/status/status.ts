@@ -21,6 +21,10 @@ export type NodeStatus = {
   readonly zone?: string | undefined;
   /** The node's Redis port, if it has one. */
   readonly redisPort?: number | undefined;
+  /** The value of `--redis-advertise`, if that flag is set. */
+  readonly redisAdvertise?: { readonly host: string; readonly port?: number | undefined } | undefined;
+  /** The value of `--redis-sentinel-name`. Without it, the name is "kvorum". */
+  readonly redisSentinelName?: string | undefined;
   /** True if the node's main thread was idle for at most a tenth of the last window of 20 s; absent otherwise. */
   readonly saturated?: boolean | undefined;
   /** The Redis port to which this member sends Sentinel clients, as "HOST:PORT". */

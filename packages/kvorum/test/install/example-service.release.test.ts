@@ -7,7 +7,7 @@ import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
 import type { Bench } from '@kvorum/test-support/servers/bench';
 import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
-import { HOST, isPosix } from '@kvorum/test-support/servers/platform';
+import { isPosix } from '@kvorum/test-support/servers/platform';
 import { outputOf } from '@kvorum/test-support/servers/release';
 import { root, run, version } from './project.ts';
 
@@ -76,13 +76,13 @@ describe.runIf(isPosix)('on a secured cluster', () => {
     servers = await formRedisCluster(shared, 3, { mode: 'secured' });
   });
 
-  /** Creates a token, and returns its URL as it is printed, and a Redis URL for each node. */
-  async function createUrls(prefix: string) {
+  /** Creates a token, and returns its URL as it is printed. */
+  async function createUrl(prefix: string) {
     const create = ['token', 'create', `t${crypto.randomUUID()}`, '--role', 'writer', '--prefix', prefix, '--url'];
     const output = await outputOf(servers.cluster.node(0).kvorum(...create));
     const [url = '', token = ''] = /kvorums:\/\/([^@]+)@\S+/.exec(output) ?? [];
     expect(url).toContain(`/${prefix}?ca=`);
-    return { url, token, redisUrls: servers.ports.map((port) => `rediss://:${token}@${HOST}:${port}`) };
+    return { url, token };
   }
 
   it.each([
@@ -91,11 +91,11 @@ describe.runIf(isPosix)('on a secured cluster', () => {
     { prefix: 'shop/', hasNamespace: true },
   ])('two instances share their users: token for $prefix, namespace in the URL $hasNamespace', async (example) => {
     const bench = testBench();
-    const { url, redisUrls } = await createUrls(example.prefix);
+    const { url } = await createUrl(example.prefix);
     const kvorumUrl = example.hasNamespace ? url : url.replace(`/${example.prefix}?`, '?');
-    const start = (place: number) => startService(bench, [`KVORUM_URL=${kvorumUrl}`, `REDIS_URL=${redisUrls[place]}`]);
+    const start = () => startService(bench, [`KVORUM_URL=${kvorumUrl}`]);
 
-    const [first, second] = [await start(0), await start(1)];
+    const [first, second] = [await start(), await start()];
     expect([await first.signUp('ada@example.com'), await second.signUp('ada@example.com')]).toEqual([201, 409]);
     await first.stop('SIGTERM');
     expect(await second.signUp('ben@example.com')).toBe(201);
@@ -103,8 +103,8 @@ describe.runIf(isPosix)('on a secured cluster', () => {
   });
 
   it('does not start if the token does not cover its keys', async () => {
-    const { url, token, redisUrls } = await createUrls('other/');
-    const variables = [`KVORUM_URL=${url.replace('/other/?', '?')}`, `REDIS_URL=${redisUrls[0]}`];
+    const { url, token } = await createUrl('other/');
+    const variables = [`KVORUM_URL=${url.replace('/other/?', '?')}`];
     const service = spawnService(testBench(), variables);
     expect(await service.exit()).toMatchObject({ code: 1 });
     expect(service.output).toContain('NOPERM');

@@ -9,7 +9,7 @@
  *   lines install software or bind fixed ports, and are not run. Nor are lines that need servers besides this cluster.
  * - A `python` block, or an `sh` block with `# =>` comments, is a script. It must print what those comments say; `…`
  *   stands for any text.
- * - A `javascript` or `py` block is a fragment that needs other servers, and is not run.
+ * - A `javascript` or `py` block is a fragment that needs other servers, or never ends, and is not run.
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';

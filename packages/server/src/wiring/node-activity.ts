@@ -5,11 +5,11 @@
  * the metrics on demand, so they add nothing to the request path.
  */
 import type { Clock, GroupId, Layout, MetricsRegistry, RequestOperation } from '@kvorum/common';
-import type { NodeStatus, StatusEvent } from '@kvorum/common/internal';
+import type { StatusEvent } from '@kvorum/common/internal';
 import { requestOperationOf, requestOperations } from '@kvorum/common';
 import { queryTypes } from '@kvorum/common/internal';
 import type { ProcessMetrics } from '../adapters/process/process-metrics.ts';
-import type { NodeObserver } from '../core/node/node-options.ts';
+import type { NodeObserver, RedisStatus } from '../core/node/node-options.ts';
 
 const EVENTS_MAX = 32;
 
@@ -23,7 +23,7 @@ export class NodeActivity implements NodeObserver {
   readonly #metrics: MetricsRegistry;
   readonly #process: Pick<ProcessMetrics, 'disk' | 'isSaturated'>;
   readonly #memoryBudgetBytes: number;
-  readonly #redisPort: () => number | undefined;
+  readonly #redisStatus: () => RedisStatus;
   readonly #startedAtMs: number;
   readonly #events: { readonly atMs: number; readonly fields: StatusEvent }[] = [];
   #elections = 0;
@@ -33,9 +33,9 @@ export class NodeActivity implements NodeObserver {
     metrics: MetricsRegistry,
     processMetrics: Pick<ProcessMetrics, 'disk' | 'isSaturated'>,
     memoryBudgetBytes: number,
-    redisPort: () => number | undefined = () => undefined,
+    redisStatus: () => RedisStatus = () => ({}),
   ) {
-    this.#redisPort = redisPort;
+    this.#redisStatus = redisStatus;
     this.#clock = clock;
     this.#metrics = metrics;
     this.#process = processMetrics;
@@ -58,13 +58,13 @@ export class NodeActivity implements NodeObserver {
     }
   }
 
-  status(): Pick<NodeStatus, 'transactionAttempts' | 'vitals' | 'events' | 'redisPort' | 'saturated'> {
+  status(): ReturnType<NodeObserver['status']> {
     const nowMs = this.#clock.monotonicMs();
     const requests = (operations: readonly RequestOperation[]): number[] =>
       bucketCounts(operations.map((operation) => this.#servedBuckets(operation)));
     const attempts = (outcome: string): number => this.#metrics.value('transaction_attempts_total', { outcome }) ?? 0;
     return {
-      redisPort: this.#redisPort(),
+      ...this.#redisStatus(),
       ...(this.#process.isSaturated() && { saturated: true }),
       transactionAttempts: {
         decided: attempts('decided'),

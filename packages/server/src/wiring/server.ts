@@ -274,7 +274,11 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       settings,
       release: packageVersion(),
       clients: registry,
-      observer: new NodeActivity(systemClock, metrics, processMetrics, flags.memory.bytes, redisPort),
+      observer: new NodeActivity(systemClock, metrics, processMetrics, flags.memory.bytes, () => ({
+        redisPort: redisPort(),
+        redisAdvertise: flags.redisAdvertise,
+        redisSentinelName: flags.redisSentinelName,
+      })),
       warnings: () => {
         const certificateWarnings = security?.certificates.warnings ?? [];
         const warnings = [storages.warning, memory.warning, budget.warning, redis?.warning, ...certificateWarnings];

@@ -2,9 +2,10 @@
  * How a client reaches the servers: over WebSockets, or through a dialer that its host provides.
  */
 import type { Address, Dialer } from '@kvorum/common';
+import type { RedisLogin } from '@kvorum/common/internal';
 import type { DialTrouble } from '../../adapters/dial-trouble.ts';
 import type { KeepAlive } from '../../adapters/keep-alive.ts';
-import type { WsDialerOptions } from '../../adapters/ws-dialer.ts';
+import type { DialCredentials, WsDialerOptions } from '../../adapters/ws-dialer.ts';
 import { WsDialer } from '../../adapters/ws-dialer.ts';
 import { defaultClientTimings } from '../../core/index.ts';
 
@@ -13,8 +14,10 @@ export interface Transport {
   readonly connectTimeoutMs: number;
   /** Present if the connections do not keep the process alive. The client then does so while it has work. */
   readonly keepAlive?: KeepAlive | undefined;
-  /** The access token that a new connection presents. */
-  token?(): string | undefined;
+  /** What a new connection presents; absent without TLS. */
+  readonly credentials?: (() => DialCredentials) | undefined;
+  /** Present for a directory. Opens its server's Redis port, and resolves with a function for the current login. */
+  serveRedis?(): Promise<() => RedisLogin>;
   /** Why the last connection to the address failed, if that is known. */
   trouble(address: Address): DialTrouble | undefined;
   /** Resolves once every connection has closed, or was cut off after `timeoutMs`. */
@@ -34,7 +37,7 @@ export function webSocketTransport(
       dialer,
       connectTimeoutMs: options.credentials ? tlsConnectTimeoutMs : connectTimeoutMs,
       keepAlive: options.keepAlive,
-      token: () => options.credentials?.().token,
+      credentials: options.credentials,
       trouble: (address) => dialer.trouble(address),
       closed: (timeoutMs) => dialer.closed(timeoutMs),
     };

@@ -54,8 +54,11 @@ export interface NodeObserver {
   /** This node has become the leader of the group. */
   onElected(group: GroupId, ballot: number, reason: string): void;
   onLayout(former: Layout, layout: Layout): void;
-  status(): Pick<NodeStatus, 'transactionAttempts' | 'vitals' | 'events' | 'redisPort' | 'saturated'>;
+  status(): Pick<NodeStatus, 'transactionAttempts' | 'vitals' | 'events' | 'saturated'> & RedisStatus;
 }
+
+/** The fields of a node's status from which a client learns how to reach the Redis port. @internal */
+export type RedisStatus = Pick<NodeStatus, 'redisPort' | 'redisAdvertise' | 'redisSentinelName'>;
 
 /** Lists or disconnects the client connections that `viewer` may see. @internal */
 export interface ClientDirectory {
