@@ -56,7 +56,8 @@ export function writeCode(file: string, code: Buffer): void {
 }
 
 function readCode(file: string, text: Buffer): Buffer | undefined {
-  if (!existsSync(codeOf(file))) return undefined;
+  // The checksum needs the size of the executable, which the permission model of Node.js may hide.
+  if ('permission' in process || !existsSync(codeOf(file))) return undefined;
   const kept = readFileSync(codeOf(file));
   const code = kept.subarray(0, -4);
   const isValid = kept.length > 4 && checksumOf(code, text) === kept.readUInt32LE(code.length);

@@ -10,10 +10,12 @@ import { connect, hideTokens } from '@kvorum/client';
 import { runSession } from '@kvorum/cli';
 import { programsEnded } from '@kvorum/cli/internal';
 import { hideFromGit, makeDirectory, unblockTerminal } from '@kvorum/server';
+import { explainError, permissionModelRefusal } from '@kvorum/server/internal';
 import type { Spinner } from 'yocto-spinner';
 import yoctoSpinner from 'yocto-spinner';
 import type { ControlServer } from './control/control-server.ts';
 import { deferExit } from './defer-exit.ts';
+import { noteFirstStart } from './first-start.ts';
 import type { Flags } from './flags.ts';
 import { help, parseFlags } from './flags.ts';
 import { hasCluster } from './folders.ts';
@@ -31,6 +33,11 @@ export async function main(argv: readonly string[]): Promise<number> {
   if (flags === undefined) {
     process.stdout.write(help);
     return 0;
+  }
+  const refusal = permissionModelRefusal();
+  if (refusal !== undefined) {
+    process.stderr.write(`cannot start the cluster: ${refusal}\n`);
+    return 1;
   }
   // This process restarts the servers and serves the dashboard, also while the terminal takes no output.
   unblockTerminal();
@@ -64,6 +71,7 @@ async function run(flags: Flags, mode: Mode, signal: AbortSignal): Promise<numbe
     if (spinner === undefined) process.stderr.write(`${message}\n`);
     else spinner.info(message).start();
   };
+  const undoFirstStart = noteFirstStart(directory);
   let cluster: LocalCluster | undefined;
   try {
     makeDirectory(directory);
@@ -79,12 +87,13 @@ async function run(flags: Flags, mode: Mode, signal: AbortSignal): Promise<numbe
       spinner?.stop();
       return 1;
     }
-    const message = error instanceof Error ? error.message : String(error);
+    const message = error instanceof Error ? explainError(error) : String(error);
     if (spinner === undefined) process.stderr.write(`cannot start the cluster: ${message}\n`);
     else spinner.error(`Cannot start the cluster: ${message}`);
     return 1;
   } finally {
     await stopWithSpinner(cluster, interactive);
+    undoFirstStart();
   }
 }
 

@@ -3,9 +3,10 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
-import { closeSync, fchmodSync, fstatSync, openSync, readFileSync } from 'node:fs';
+import { appendFileSync, closeSync, fchmodSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
+import { explainError, restrictionBehind } from '@kvorum/server/internal';
 import { pauseProcess } from './pause-process.ts';
 
 const STOP_TIMEOUT_MS = 5000;
@@ -49,6 +50,8 @@ export class ServerProcess {
   #child: ChildProcess | undefined;
   /** Set while the process is paused. */
   #resume: (() => void) | undefined;
+  /** Why the system did not start the process. It is reported a moment after `start`. */
+  #spawnError: Error | undefined;
   /** Where this run's part of the log begins. */
   #logStart = 0;
 
@@ -114,10 +117,18 @@ export class ServerProcess {
     });
     closeSync(log);
     this.#child = child;
+    this.#spawnError = undefined;
     child.once('exit', () => {
       this.resume();
       this.onExit();
     });
+    // A process that was never started has an exit code, but no event `exit`.
+    if (child.pid === undefined) {
+      child.once('error', (error) => {
+        this.#spawnError = error;
+        this.onExit();
+      });
+    }
   }
 
   /** @internal */
@@ -187,10 +198,23 @@ export class ServerProcess {
 
   /** "ended with status 1: ..." */
   get howItEnded(): string {
+    if (this.#spawnError !== undefined) return `could not be started: ${explainError(this.#spawnError)}`;
     const { exitCode = null, signalCode = null } = this.#child ?? {};
     const how = signalCode === null ? `exited with status ${exitCode}` : `was killed by ${signalCode}`;
     const words = this.lastWords;
-    return words === '' ? how : `${how}; last output: ${words}`;
+    return `${how}${words === '' ? '' : `; last output: ${words}`}${this.#logFault()}`;
+  }
+
+  /** A server cannot log that its disk is full. */
+  #logFault(): string {
+    try {
+      appendFileSync(this.logFile, '\n', { mode: OWNER_ONLY });
+      return '';
+    } catch (error) {
+      return restrictionBehind(error) === undefined
+        ? ''
+        : `; cannot write ${this.logFile}: ${explainError(error as Error)}`;
+    }
   }
 
   /** What this run has logged last, as an error if it did; empty when there is no log any more. */

@@ -1,6 +1,7 @@
+import { statfsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { DecodeError } from '@kvorum/common';
-import { nameSystemError } from '@kvorum/common/internal';
+import { ACCESS_DENIED, isRefusedCall, nameSystemError, restrictionOf } from '@kvorum/common/internal';
 
 /** The input cannot be migrated. The message names the cause and the next step. */
 export class MigrationError extends Error {
@@ -17,7 +18,7 @@ export const OMIT_CORRUPT = 'leave the corrupt directory out (a majority of each
 /** Attributes a decoding failure or an I/O error to the file being read. Returns other errors unchanged. */
 export function readFailure(file: string, error: unknown): unknown {
   if (error instanceof DecodeError) return new MigrationError(`${file} is corrupt: ${error.message}; ${OMIT_CORRUPT}`);
-  if (!isSystemError(error)) return error;
+  if (!isRefusedCall(error)) return error;
   return new MigrationError(`cannot read ${file} (${systemSays(error)}); make it readable, or leave the directory out`);
 }
 
@@ -30,10 +31,9 @@ export function reading<T>(file: string, read: () => T): T {
   }
 }
 
-export function isSystemError(error: unknown): error is NodeJS.ErrnoException {
-  return error instanceof Error && 'syscall' in error;
-}
-
 export function systemSays(error: NodeJS.ErrnoException): string {
-  return nameSystemError(error, constants.errno).message;
+  const { code, message } = nameSystemError(error, constants.errno);
+  const restriction = restrictionOf(error, constants.errno, statfsSync);
+  if (restriction === undefined) return message;
+  return `${code === ACCESS_DENIED ? '' : `${code}: `}${restriction.cause}; ${restriction.remedy}`;
 }

@@ -4,7 +4,8 @@
 import { existsSync, lstatSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import { writeNewFile } from '@kvorum/client/new-file';
-import { isSystemError, MigrationError, systemSays } from './errors.ts';
+import { isRefusedCall } from '@kvorum/common/internal';
+import { MigrationError, systemSays } from './errors.ts';
 
 /** Refuses an unusable path before the inputs are read. */
 export function checkOutput(file: string, inputs: readonly string[]): void {
@@ -32,7 +33,7 @@ export async function writeOutput(file: string, chunks: Iterable<Uint8Array>, si
 }
 
 function writeFailure(file: string, error: unknown): unknown {
-  return isSystemError(error)
+  return isRefusedCall(error)
     ? new MigrationError(`cannot write ${file} (${systemSays(error)}); choose another --out`)
     : error;
 }

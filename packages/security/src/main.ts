@@ -1,11 +1,12 @@
 /**
  * The subcommands of `kvorum security` that work on files. None of them contacts a cluster.
  */
+import { statfsSync } from 'node:fs';
 import { constants } from 'node:os';
 import path from 'node:path';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
 import { readDuration } from '@kvorum/common';
-import { nameSystemError } from '@kvorum/common/internal';
+import { isRefusedCall, nameSystemError, restrictionOf } from '@kvorum/common/internal';
 import { finishRotation, startRotation } from './authority.ts';
 import { inDays, NODE_DAYS } from './certificates.ts';
 import type { IssuedHost } from './directory.ts';
@@ -49,10 +50,16 @@ export async function main(argv: readonly string[]): Promise<number> {
       process.stderr.write(`error: ${error.message}\n`);
       return 4;
     }
-    if (!(error instanceof SetupError || (error instanceof Error && 'syscall' in error))) throw error;
-    process.stderr.write(`error: ${nameSystemError(error, constants.errno).message}\n`);
+    if (!(error instanceof SetupError || isRefusedCall(error))) throw error;
+    process.stderr.write(`error: ${explain(error)}\n`);
     return 1;
   }
+}
+
+function explain(error: NodeJS.ErrnoException): string {
+  const { message } = nameSystemError(error, constants.errno);
+  const restriction = restrictionOf(error, constants.errno, statfsSync);
+  return restriction === undefined ? message : `${restriction.cause} (${message}); ${restriction.remedy}`;
 }
 
 function createProgram(): Command {

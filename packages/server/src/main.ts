@@ -2,11 +2,19 @@
  * The server's entry point. It parses the flags before it loads the rest, so that --help and errors in flags are fast.
  */
 import { startStorageThreadEarly } from './adapters/process/storage-thread.ts';
+import { permissionModelRefusal } from './process/permission-model.ts';
 import { catchSignals } from './process/signals.ts';
+
+const isQuestion = (word: string): boolean => ['--help', '-h', '--version', '-V'].includes(word);
 
 export async function main(): Promise<void> {
   const subcommand = process.argv[2];
-  if (subcommand === 'inspect') {
+  const refusal = permissionModelRefusal();
+  const needsFsync = subcommand !== 'inspect' && subcommand !== 'salvage' && !process.argv.some(isQuestion);
+  if (refusal !== undefined && needsFsync) {
+    process.stderr.write(`error: ${refusal}\n`);
+    process.exitCode = 1;
+  } else if (subcommand === 'inspect') {
     const inspect = await import('./tools/inspect.ts');
     await inspect.main();
   } else if (subcommand === 'repair') {

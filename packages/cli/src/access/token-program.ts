@@ -14,7 +14,7 @@ import type { RunAction } from '../cluster/admin-program.ts';
 import { runAdminProgram } from '../cluster/admin-program.ts';
 import type { ClusterCommandContext } from '../cluster/run-command.ts';
 import { exitStatus } from '../process/exit-status.ts';
-import { fileFault } from '../process/file-fault.ts';
+import { outputFault } from '../process/file-fault.ts';
 import type { Report } from '../output/report.ts';
 import { ok, printMessage } from '../output/report.ts';
 import { parsePath } from '../arguments/security-flags.ts';
@@ -126,7 +126,7 @@ export async function createToken(context: ClusterCommandContext, name: string, 
   const created = `created the ${role} token ${name}`;
   if (file !== undefined) {
     await writeNewFile(file, [Buffer.from(`${secret}\n`)]).catch((error: unknown) =>
-      withdraw(`cannot write ${file}: ${fileFault(error as NodeJS.ErrnoException)}`),
+      withdraw(`cannot write ${file}: ${outputFault(error as NodeJS.ErrnoException)}`),
     );
     return {
       json: { ...result, file },

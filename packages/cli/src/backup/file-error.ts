@@ -1,15 +1,14 @@
 import { KvorumError } from '@kvorum/common';
-import { inTermsOfFlags } from '@kvorum/common/internal';
+import { inTermsOfFlags, isRefusedCall } from '@kvorum/common/internal';
 import { fileFault } from '../process/file-fault.ts';
 import { UsageError } from '../text/words.ts';
 
 /** Turns the errors of files and streams into those that a session shows. Returns others unchanged. */
-export function explainFileError(error: unknown, what: string): unknown {
+export function explainFileError(error: unknown, what: string, describe = fileFault): unknown {
   if (!(error instanceof Error)) return error;
   if (error.name === 'AbortError') return new KvorumError('cancelled', 'it was cancelled');
-  if (!('syscall' in error)) return error;
-  const fault = error as NodeJS.ErrnoException;
-  return new UsageError(`${what}: ${fault.code === 'EEXIST' ? 'it already exists' : fileFault(fault)}`);
+  if (!isRefusedCall(error)) return error;
+  return new UsageError(`${what}: ${error.code === 'EEXIST' ? 'it already exists' : describe(error)}`);
 }
 
 /** Returns the text of an expected failure, and throws any other. */

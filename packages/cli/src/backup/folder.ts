@@ -11,7 +11,7 @@ import fs from 'node:fs/promises';
 import { constants } from 'node:os';
 import path from 'node:path';
 import { writeNewFile } from '@kvorum/client/new-file';
-import { nameSystemError } from '@kvorum/common/internal';
+import { ACCESS_DENIED, nameSystemError } from '@kvorum/common/internal';
 import { UsageError } from '../text/words.ts';
 import { explainFileError } from './file-error.ts';
 import { NAME_START, parseName, PART_NAME } from './names.ts';
@@ -20,7 +20,7 @@ import { DiskOutage, MAKE_ROOM, MissingFile } from './place.ts';
 
 /** A running backup writes to its file more often than this. */
 const STALE_AFTER_MS = 3_600_000;
-const SETUP_FAULTS = new Set(['EACCES', 'EPERM', 'EROFS', 'EEXIST', 'ENAMETOOLONG', 'ELOOP']);
+const SETUP_FAULTS = new Set(['EACCES', 'EPERM', 'EROFS', 'EEXIST', 'ENAMETOOLONG', 'ELOOP', ACCESS_DENIED]);
 
 export class Folder implements Place {
   readonly #directory: string;

@@ -22,6 +22,7 @@ import { isSpecialFile, writeSpecialFile } from '../input/special-file.ts';
 import type { Report } from '../output/report.ts';
 import { exitStatus } from '../process/exit-status.ts';
 import type { Word } from '../text/words.ts';
+import { outputFault } from '../process/file-fault.ts';
 import { UsageError } from '../text/words.ts';
 import { prune } from './prune.ts';
 import { restore } from './restore.ts';
@@ -131,7 +132,7 @@ async function saveFile(file: string, settings: BackupSettings, context: Command
   try {
     await writeTo(file, run.encode(run.read({ showsWaits })), context);
   } catch (error) {
-    throw explainFileError(error, `cannot write ${file}`);
+    throw explainFileError(error, `cannot write ${file}`, outputFault);
   }
   await run.record();
   return { ...run.report(file), hasWritten: !STANDARD_OUTPUT.has(file) };

@@ -5,10 +5,9 @@
  * history off.
  */
 import { appendFileSync, chmodSync, readFileSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { hideTokens } from '@kvorum/client';
-import { expandHome } from '../process/home-path.ts';
+import { expandHome, homeDirectory } from '../process/home-path.ts';
 import type { Environment } from '../text/style.ts';
 import { hideRedisPassword } from '../arguments/redis-url.ts';
 
@@ -19,12 +18,13 @@ const TRIM_FACTOR = 2;
 const LINE_CHARS_MAX = 4096;
 const OWNER_ONLY = 0o600;
 
-/** Returns KVORUM_HISTFILE, or by default a file in the home directory; undefined if the variable is empty. */
+/** Returns KVORUM_HISTFILE, or by default a file in the home directory; undefined if there is neither. */
 export function historyPath(env: Environment): string | undefined {
   const configured = env['KVORUM_HISTFILE'];
   if (configured === '') return undefined;
   if (configured !== undefined) return expandHome(configured, env['HOME']);
-  return join(env['HOME'] ?? homedir(), '.kvorum_history');
+  const home = env['HOME'] ?? homeDirectory();
+  return home === undefined ? undefined : join(home, '.kvorum_history');
 }
 
 export class HistoryFile {

@@ -2,7 +2,7 @@
  * The command `import`: checks the whole input, then writes it.
  */
 import { KvorumError } from '@kvorum/common';
-import { pluralize } from '@kvorum/common/internal';
+import { isRefusedCall, pluralize } from '@kvorum/common/internal';
 import type { CommandContext } from '../command.ts';
 import { layoutOf } from '../command.ts';
 import type { ImportCommand } from './options.ts';
@@ -104,9 +104,9 @@ function unlessForbidden(error: unknown): void {
 function explain(error: unknown, { file }: ImportCommand): unknown {
   const name = file === '-' ? 'standard input' : file;
   if (error instanceof BadInput) return new UsageError(`${name}: ${error.message}; nothing was written`);
-  if (!(error instanceof Error) || !('syscall' in error)) return error;
+  if (!isRefusedCall(error)) return error;
   const hint = file.startsWith('@') ? '; name the file without "@"' : '';
-  return new UsageError(`cannot read ${name}: ${fileFault(error as NodeJS.ErrnoException)}${hint}`);
+  return new UsageError(`cannot read ${name}: ${fileFault(error)}${hint}`);
 }
 
 export function explainPartial(error: unknown, { done, written }: Tally, total: number): unknown {

@@ -4,8 +4,10 @@
  * State: the last valid content. Invariants: that content stays in use while the file is missing or half-written; a
  * pipe is read only once; no error quotes the content.
  */
-import { statSync } from 'node:fs';
+import { statfsSync, statSync } from 'node:fs';
+import { constants } from 'node:os';
 import { KvorumError } from '@kvorum/common';
+import { restrictionOf } from '@kvorum/common/internal';
 import { UnsupportedEncoding } from './text/saved-text.ts';
 import { OversizedFile, readTextFile } from './text/text-file.ts';
 
@@ -15,8 +17,6 @@ const FILE_BYTES_MAX = 1024 * 1024;
 const faults: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file',
   EISDIR: 'it is a directory',
-  EACCES: 'permission denied',
-  EPERM: 'permission denied',
 };
 
 /** Returns the usable form of the text, or throws an error that says what is wrong with it. */
@@ -51,5 +51,7 @@ function faultOf(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
   if (error instanceof OversizedFile) return `it ${message}`;
   if (error instanceof UnsupportedEncoding) return `it ${message}, and a certificate or key in PEM format`;
+  const restriction = restrictionOf(error as Error, constants.errno, statfsSync);
+  if (restriction !== undefined) return `${restriction.cause}; ${restriction.remedy}`;
   return code === undefined ? message : (faults[code] ?? code);
 }

@@ -1,8 +1,9 @@
 /** Turns a failure to reach a server into a readable explanation. */
-import type { KvorumError } from '@kvorum/common';
-import { CLIENT_SUBPROTOCOL } from '@kvorum/common';
+import { statfsSync } from 'node:fs';
+import { constants } from 'node:os';
+import { CLIENT_SUBPROTOCOL, KvorumError } from '@kvorum/common';
 import type { Symptom } from '@kvorum/common/internal';
-import { describeOldServer, hasPhrase, inTermsOfOptions } from '@kvorum/common/internal';
+import { ACCESS_DENIED, describeOldServer, hasPhrase, inTermsOfOptions, restrictionOf } from '@kvorum/common/internal';
 
 export interface DialTrouble {
   readonly reason: string;
@@ -71,6 +72,15 @@ export function explainDialError(error: Error, localPort: number | undefined): D
         refused: true,
         symptom: 'local-port',
       };
+  }
+  const restriction = restrictionOf(error, constants.errno, statfsSync);
+  if (restriction !== undefined) {
+    const reason = `${restriction.cause}; ${restriction.remedy}`;
+    return {
+      reason,
+      refused: true,
+      ...(code === ACCESS_DENIED && { failure: new KvorumError('unavailable', reason) }),
+    };
   }
   if (error.message === 'Server sent an invalid subprotocol') {
     return explainOtherVersion('');

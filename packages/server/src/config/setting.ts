@@ -39,5 +39,11 @@ export function splitItems({ kind }: ServerOption, text: string): string[] {
 
 /** No shell expands "~" in a configuration file or in a service's environment file. */
 export function expandHome(file: string): string {
-  return file.replace(/^~(?=$|[/\\])/, () => homedir());
+  return file.replace(/^~(?=$|[/\\])/, () => {
+    try {
+      return homedir();
+    } catch {
+      throw new ConfigError(`this user has no home directory for ${file}; set HOME, or write the whole path`);
+    }
+  });
 }

@@ -15,6 +15,8 @@ import type { Ending, Report } from '@kvorum/common/internal';
 import { EMBEDDED_ADDRESS, FIRST_HOLD_DESCRIPTOR, sendLine } from '@kvorum/common/internal';
 import { redirectLog } from '../adapters/logs/log-output.ts';
 import { DirectoryUnusable } from '../adapters/storage/data-directory.ts';
+import { NoRoom } from '../adapters/storage/disk-room.ts';
+import { explainError, systemErrorOf } from '../adapters/storage/system-error.ts';
 import { CorruptRecord, UnknownFormat } from '../core/index.ts';
 import { embed } from '../process/embedding.ts';
 import { ignoreSignals, signalActions } from '../process/signals.ts';
@@ -31,10 +33,21 @@ import { SocketPort } from './socket-port.ts';
 
 /** The default would take a container's whole limit, which the application needs too. */
 const MEMORY = '256MiB';
-const NO_PERMISSION = ['EACCES', 'EPERM', 'EROFS'];
+/** The codes of the system's errors that another attempt would meet again. */
+const LASTING_FAULTS: Readonly<Record<string, ErrorCode>> = {
+  EACCES: 'bad-request',
+  EPERM: 'bad-request',
+  EROFS: 'bad-request',
+  ENOSPC: 'bad-request',
+  EDQUOT: 'bad-request',
+  EFBIG: 'unsupported',
+  EMFILE: 'unsupported',
+};
 /** A process manager may send these to all processes of an application, whose shutdown handler needs the server. */
 const APPLICATION_SIGNALS = ['SIGINT', 'SIGUSR2'] as const;
 const CHANGE_OWNER = '; give this user every file in the directory, as with "chown -R"';
+const OTHER_TEMPORARY_FOLDER =
+  'set TMPDIR (on Windows, TEMP) to another temporary folder, or pass a directory to open()';
 const STANDARD_OUTPUT = 1;
 const OPTIONS = { 'data-dir': { type: 'string' }, temporary: { type: 'boolean' } } as const;
 
@@ -47,7 +60,7 @@ export async function prepareEmbedding(args: string[]): Promise<void> {
     if (directory === undefined) throw new Error('only open() from kvorum/local starts an embedded server');
     await prepare(directory, temporary);
   } catch (error) {
-    reportFailure((error as Error).message, error);
+    reportFailure(explainError(error as Error), error, args.includes('--temporary'));
     process.exit(1);
   }
 }
@@ -101,7 +114,7 @@ async function prepare(given: string, isTemporary: boolean): Promise<void> {
       stopIfReleased();
       onServing(await Service.start(server, directory, (socket) => port.accept(socket)));
     },
-    onFailure: ({ message }, cause) => reportFailure(message, cause),
+    onFailure: ({ message }, cause) => reportFailure(message, cause, isTemporary),
   });
 }
 
@@ -114,19 +127,22 @@ function firstHold(): Socket {
   }
 }
 
-function reportFailure(message: string, cause: unknown): void {
+function reportFailure(message: string, cause: unknown, isTemporary: boolean): void {
   if (cause instanceof KvorumError) return report({ type: 'failed', code: cause.code, message: cause.message });
   const remedy = (cause as NodeJS.ErrnoException | undefined)?.code === 'EACCES' ? CHANGE_OWNER : '';
   // The caller of `open` has no flags.
-  const told = message.replace('another --data-dir', 'another directory') + remedy;
-  report({ type: 'failed', code: codeOf(cause), message: told });
+  const told = message
+    .replace('choose another --data-dir', isTemporary ? OTHER_TEMPORARY_FOLDER : 'choose another directory')
+    .replace('name its new place in --data-dir', 'open it there');
+  report({ type: 'failed', code: codeOf(cause), message: told + remedy });
 }
 
 function codeOf(cause: unknown): ErrorCode {
   if (cause instanceof UnknownFormat) return 'unsupported-version';
   const isUnusable = [DirectoryUnusable, CorruptRecord, InvalidSettings].some((kind) => cause instanceof kind);
-  const isForbidden = NO_PERMISSION.includes((cause as NodeJS.ErrnoException | undefined)?.code ?? '');
-  return isUnusable || isForbidden ? 'bad-request' : 'unavailable';
+  if (isUnusable) return 'bad-request';
+  if (cause instanceof NoRoom) return codeOf(cause.cause);
+  return (cause instanceof Error ? LASTING_FAULTS[systemErrorOf(cause).code ?? ''] : undefined) ?? 'unavailable';
 }
 
 function report(message: Report): void {

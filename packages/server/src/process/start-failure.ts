@@ -11,7 +11,7 @@ import { NoRoom } from '../adapters/storage/disk-room.ts';
 import { UnknownDirectoryFormat } from '../adapters/storage/format-file.ts';
 import { SpaceMeter } from '../adapters/storage/free-space.ts';
 import { elsewhere } from '../adapters/storage/other-directory.ts';
-import { systemErrorOf } from '../adapters/storage/system-error.ts';
+import { restrictionBehind, systemErrorOf } from '../adapters/storage/system-error.ts';
 import { ThreadDied } from '../adapters/storage/tree-thread/thread-died.ts';
 import { UnusableSecurityFile } from '../adapters/tls/security-file.ts';
 import { CorruptRecord, OtherProtocol, UnknownFormat, UnknownProtocol } from '../core/index.ts';
@@ -123,6 +123,7 @@ function isSystemError(error: unknown): error is NodeJS.ErrnoException {
 function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir }: LocationFlags): string | undefined {
   const address = formatAddress({ host, port });
   const isListenError = error.syscall === 'listen' || error.syscall === 'bind';
+  const { cause, remedy } = restrictionBehind(error) ?? {};
   switch (systemErrorOf(error).code) {
     case 'EADDRINUSE':
       return `${address} is in use by another program; choose another port with -p`;
@@ -148,15 +149,14 @@ function describeSystemError(error: NodeJS.ErrnoException, { host, port, dataDir
     case 'EROFS':
       return `${dataDir} cannot be used: ${systemMessage(error)}; ${elsewhere(dataDir)}`;
     case 'ENOSPC':
-      return `there is no disk space left in ${dataDir}; free some, or ${elsewhere(dataDir)}`;
+      return `${cause} in ${dataDir}; ${remedy}, or ${elsewhere(dataDir)}`;
     case 'EDQUOT':
-      return `there is no disk space left in ${dataDir} within the quota; raise it, free some, or ${elsewhere(dataDir)}`;
+      return `there is no disk space left in ${dataDir} within the quota; ${remedy}, or ${elsewhere(dataDir)}`;
     case 'EFBIG':
       return `files in ${dataDir} have reached the file size limit; raise the limit (ulimit -f) and start again`;
     case 'EMFILE':
-      return 'too many files are open: this process is out of file descriptors; raise the limit (ulimit -n) and start again';
     case 'ENFILE':
-      return 'too many files are open: the system is out of file descriptors; stop other programs or raise its limit (sysctl fs.file-max), and start again';
+      return `${cause}; ${remedy} and start again`;
     case 'ENOMEM':
       return `the system is out of memory: ${systemMessage(error)}; free some and start again`;
     case 'EIO':

@@ -6,6 +6,7 @@ import { textTable } from '@kvorum/common/internal';
 import { DirectoryUnusable } from '../adapters/storage/data-directory.ts';
 import type { GroupInspection, Inspection } from '../adapters/storage/inspection.ts';
 import { inspect, NoDataDirectory } from '../adapters/storage/inspection.ts';
+import { explainError } from '../adapters/storage/system-error.ts';
 import { CorruptRecord, UnknownFormat } from '../core/index.ts';
 
 const TAGS_SHOWN_MAX = 10;
@@ -30,7 +31,7 @@ export async function main(): Promise<void> {
       (kind) => error instanceof kind,
     );
     if (!isKnown && (error as NodeJS.ErrnoException).code === undefined) throw error;
-    process.stderr.write(`kvorum server inspect: ${(error as Error).message}\n`);
+    process.stderr.write(`kvorum server inspect: ${explainError(error as Error)}\n`);
     process.exitCode = 1;
   }
 }

@@ -5,6 +5,7 @@
 import path from 'node:path';
 import { Command } from 'commander';
 import { repair } from '../adapters/storage/repair.ts';
+import { explainError } from '../adapters/storage/system-error.ts';
 
 export async function main(): Promise<void> {
   const command = new Command('kvorum server repair')
@@ -31,7 +32,7 @@ export async function main(): Promise<void> {
   const fail = (error: Error): void => {
     const outcome = hasBegun ? 'may be partly repaired' : 'was not repaired';
     const remedy = hasBegun ? '; remove the cause, then repeat the repair with --force' : '';
-    process.stderr.write(`kvorum server repair: ${directory} ${outcome}: ${error.message}${remedy}\n`);
+    process.stderr.write(`kvorum server repair: ${directory} ${outcome}: ${explainError(error)}${remedy}\n`);
     process.exitCode = hasBegun ? 4 : 1;
   };
   // A commit that fails throws in the background, and never completes.

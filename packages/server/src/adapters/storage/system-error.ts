@@ -1,6 +1,7 @@
+import { statfsSync } from 'node:fs';
 import { constants } from 'node:os';
-import type { SystemError } from '@kvorum/common/internal';
-import { nameSystemError } from '@kvorum/common/internal';
+import type { Restriction, SystemError } from '@kvorum/common/internal';
+import { nameSystemError, restrictionOf } from '@kvorum/common/internal';
 
 /**
  * The code and message of a failed system call. Use it instead of `error.code` for EDQUOT and ESTALE, which Node.js may
@@ -8,6 +9,18 @@ import { nameSystemError } from '@kvorum/common/internal';
  */
 export function systemErrorOf(error: unknown): SystemError {
   return nameSystemError(error as SystemError, constants.errno);
+}
+
+/** The permission or resource that a failed call lacked, if that is why it failed. */
+export function restrictionBehind(error: unknown): Restriction | undefined {
+  return error instanceof Error ? restrictionOf(error, constants.errno, statfsSync) : undefined;
+}
+
+/** The error's message, with the cause and the remedy if the environment has restricted a call. */
+export function explainError(error: Error): string {
+  const restriction = restrictionBehind(error);
+  const { message } = systemErrorOf(error);
+  return restriction === undefined ? message : `${restriction.cause} (${message}); ${restriction.remedy}`;
 }
 
 export function isOutOfSpace(error: unknown): boolean {

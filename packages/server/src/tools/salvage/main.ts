@@ -3,7 +3,7 @@ import { constants } from 'node:os';
 import { Command } from 'commander';
 import { writeNewFile } from '@kvorum/client/new-file';
 import { escapeControls } from '../../adapters/logs/escape-controls.ts';
-import { isOutOfSpace } from '../../adapters/storage/system-error.ts';
+import { explainError, isOutOfSpace } from '../../adapters/storage/system-error.ts';
 import { gapsOf, inDoubtFileOf, inDoubtLines, reportJson, reportLines } from './report.ts';
 import type { SalvageOptions } from './salvage.ts';
 import { salvage } from './salvage.ts';
@@ -59,7 +59,7 @@ function explain(error: NodeJS.ErrnoException): string {
   if (isOutOfSpace(error)) return 'the disk is full; free some space, or choose an --output on another volume';
   if (error.code === 'EACCES')
     return `no permission for ${error.path}; run as a user who can read the directories and write the output`;
-  return error.message;
+  return explainError(error);
 }
 
 function progressPrinter(): (progress: string) => void {

@@ -1,0 +1,70 @@
+/**
+ * Undoes a first start that has failed before its node ran. Such a node has promised nothing to anybody.
+ *
+ * Invariants: only files with Kvorum's names are removed, only those that were not there before, and only by the owner
+ * of the lock. They go in the reverse order of their creation, so an interrupted removal looks like an interrupted
+ * start.
+ */
+import { existsSync, readdirSync, rmdirSync, rmSync, unlinkSync } from 'node:fs';
+import path from 'node:path';
+
+const PARTS = ['records', 'state', 'log'];
+const FILES = ['SCRUB', 'FORMAT.new', 'FORMAT'];
+const GIT_IGNORE = '.gitignore';
+
+/**
+ * Notes which of the directory and its ancestors are missing. The result removes those again while they are empty, and
+ * never throws.
+ */
+export function noteMissingDirectories(directory: string): () => void {
+  const missing: string[] = [];
+  for (let each = directory; !existsSync(each) && each !== path.dirname(each); each = path.dirname(each))
+    missing.push(each);
+  return () =>
+    untilFailure(() => {
+      for (const each of missing.filter((made) => existsSync(made))) {
+        if (each === directory && readdirSync(each).join() === GIT_IGNORE) unlinkSync(path.join(each, GIT_IGNORE));
+        rmdirSync(each);
+      }
+    });
+}
+
+/**
+ * Notes the contents of a locked directory. The result removes what a first start has added, and never throws. It does
+ * nothing in a directory that a node has used before.
+ */
+export function noteContents(directory: string): () => void {
+  if (existsSync(path.join(directory, 'FORMAT'))) return () => undefined;
+  const before = new Set(storageFilesIn(directory));
+  return () =>
+    untilFailure(() => {
+      const added = storageFilesIn(directory).filter((file) => !before.has(file));
+      for (const file of added) rmSync(file, { recursive: true, force: true });
+    });
+}
+
+/** A part may have been there as a mount point or a link, so its files are listed too. */
+function storageFilesIn(directory: string): string[] {
+  const names = readdirSync(directory);
+  const present = (wanted: string[]): string[] =>
+    wanted.filter((name) => names.includes(name)).map((name) => path.join(directory, name));
+  return [...present(PARTS).flatMap((part) => [...filesIn(part), part]), ...present(FILES)];
+}
+
+function filesIn(part: string): string[] {
+  try {
+    return readdirSync(part).map((name) => path.join(part, name));
+  } catch (error) {
+    // The check of the parts explains these.
+    if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return [];
+    throw error;
+  }
+}
+
+function untilFailure(remove: () => void): void {
+  try {
+    remove();
+  } catch {
+    // The next start accepts what is left.
+  }
+}
