@@ -7,6 +7,7 @@ import { compactScripts } from './compact.js';
 import { writeDeclarations } from './declarations.js';
 import { bundleLibrary } from './library.js';
 import { writeLicenses } from './licenses.js';
+import { packServer } from './packed-server.js';
 import { bundlePage, PAGES } from './page.js';
 import { bundlePlayground } from './playground.js';
 import { bundleProgram, cacheProgram } from './program.js';
@@ -32,12 +33,13 @@ export async function bundleAll() {
     // The library comes first: the simulations import it.
     ...(await bundleLibrary('kvorum', KVORUM_EXPORTS, `${kvorum}/library`)),
     ...(await bundleSimulations(`${kvorum}/simulations`)),
-    ...(await bundlePlayground(`${kvorum}/simulations/playground.html`)),
+    ...(await bundlePlayground(`${kvorum}/simulations/playground.html.br`)),
     ...(await bundleProgram(kvorum)),
     ...pages.flat(),
     ...threads,
   ]);
   for (const directory of [kvorum, `${kvorum}/library`, `${kvorum}/simulations`]) compactScripts(directory);
   cacheProgram(kvorum);
+  await packServer(kvorum);
   writeDeclarations(KVORUM_EXPORTS, `${kvorum}/library`);
 }

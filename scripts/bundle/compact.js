@@ -5,10 +5,18 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { brotliCompressSync, constants } from 'node:zlib';
 import { minifySync, parseSync, Visitor } from 'rolldown/utils';
 
-const OPTIONS = { compress: false, mangle: { keepNames: true }, codegen: { removeWhitespace: false } };
-const NEEDLESS_SPACE = /\t+|(?<=[,:;=&|(){}]) | (?=[:=&|(){}])/g;
+export const MINIFY_OPTIONS = { compress: false, mangle: { keepNames: true }, codegen: { removeWhitespace: false } };
+const NEEDLESS_SPACE = /\t+|(?<=[,:;=&|(){}[\]<>?]) | (?=[:=&|(){}[\]<>?])/g;
+
+/** Compresses a text that is seldom read. The highest level of Brotli would take much longer. */
+export function compress(text) {
+  return brotliCompressSync(text, {
+    params: { [constants.BROTLI_PARAM_QUALITY]: 10, [constants.BROTLI_PARAM_LGWIN]: 24 },
+  });
+}
 
 /** Shrinks the scripts of a directory, but not those of its subdirectories. */
 export function compactScripts(directory) {
@@ -16,7 +24,7 @@ export function compactScripts(directory) {
   for (const name of names) {
     const file = path.join(directory, name);
     const source = readFileSync(file, 'utf8');
-    const { code, errors } = minifySync(name, source, { ...OPTIONS, module: name.endsWith('.js') });
+    const { code, errors } = minifySync(name, source, { ...MINIFY_OPTIONS, module: name.endsWith('.js') });
     if (errors.length > 0) throw new AggregateError(errors, `cannot compact ${file}`);
     writeFileSync(file, withoutSpaces(name, code));
   }

@@ -4,18 +4,28 @@
  */
 import { builtinModules } from 'node:module';
 import { esmExternalRequirePlugin } from 'rolldown/plugins';
+import { PACKED_FILE } from './packed-server.js';
 import { fromRoot, writeBundle } from './write-bundle.js';
 
 /** Removes the `require` calls for the optional native add-ons of `ws`. */
 const define = { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' };
 
+/** Both formats import one copy of the packed server. */
+const SHARE_PACKED_SERVER = {
+  name: 'share-packed-server',
+  resolveId: { filter: { id: /^\.\/packed-server\.js$/ }, handler: () => ({ id: `./${PACKED_FILE}`, external: true }) },
+};
+
 export async function bundleLibrary(folder, entries, dir, external = []) {
   const input = Object.fromEntries(entries.map((name) => [name, fromRoot(`packages/${folder}/dist/${name}.js`)]));
-  const options = { input, external, transform: { define } };
+  const options = { input, external, transform: { define }, plugins: [SHARE_PACKED_SERVER] };
   const importBuiltins = esmExternalRequirePlugin({ external: [...builtinModules, /^node:/] });
   const names = { entryFileNames: '[name].cjs', chunkFileNames: '[name]-[hash].cjs' };
   return [
-    ...(await writeBundle({ ...options, plugins: [importBuiltins] }, { dir, format: 'esm', polyfillRequire: false })),
-    ...(await writeBundle(options, { dir, format: 'cjs', strict: true, ...names })),
+    ...(await writeBundle(
+      { ...options, plugins: [...options.plugins, importBuiltins] },
+      { dir, format: 'esm', polyfillRequire: false },
+    )),
+    ...(await writeBundle(options, { dir, format: 'cjs', strict: true, dynamicImportInCjs: false, ...names })),
   ];
 }

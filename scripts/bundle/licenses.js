@@ -13,7 +13,11 @@ export function licensesOf(chunks) {
   const folders = chunks
     .flatMap(({ moduleIds = [] }) => moduleIds)
     .flatMap((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id.replaceAll(path.sep, '/')) ?? []);
-  const licenses = [...new Set(folders)].map(licenseOf).sort();
+  // Many packages have the same text, which appears once below all their names.
+  const namesByText = new Map();
+  for (const { name, text } of [...new Set(folders)].map(licenseOf))
+    namesByText.set(text, [...(namesByText.get(text) ?? []), name]);
+  const licenses = [...namesByText].map(([text, names]) => `${names.sort().join('\n')}\n\n${text}`).sort();
   return licenses.join(`\n${'-'.repeat(80)}\n\n`);
 }
 
@@ -23,5 +27,6 @@ function licenseOf(folder) {
   const text = file === undefined ? `License: ${license}\n` : readFileSync(path.join(folder, file), 'utf8');
   const notices = readdirSync(folder).filter((each) => /^third.party.notices/i.test(each));
   const files = [...notices.map((each) => path.join(folder, each)), ...(OMITTED_NOTICES[name] ?? [])];
-  return [`${name} ${version}`, text, ...files.map((each) => readFileSync(each, 'utf8'))].join('\n\n');
+  const texts = [text, ...files.map((each) => readFileSync(each, 'utf8'))];
+  return { name: `${name} ${version}`, text: texts.join('\n\n') };
 }

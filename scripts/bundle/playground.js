@@ -1,10 +1,11 @@
 /**
- * Builds the playground as one HTML file, whose content security policy allows no request. Its worker is a string in
+ * Builds the playground as one compressed HTML file, whose content security policy allows no request. Its worker is a string in
  * its script.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { build } from 'rolldown';
+import { compress } from './compact.js';
 import { licensesOf } from './licenses.js';
 import { fromRoot } from './write-bundle.js';
 
@@ -43,7 +44,7 @@ ${read('LICENSE')}
 ${licensesOf([worker, main]).replaceAll('--', '- ')}
 -->
 `;
-  writeFileSync(file, html);
+  writeFileSync(file, compress(html));
   return [worker, main];
 }
 

@@ -14,36 +14,44 @@ const FOLLOW_REQUIRE = {
 };
 
 /** Returns the chunks that were written. */
-export async function writeBundle(input, output) {
+export const writeBundle = (input, output) => bundle(input, (build) => build.write(output));
+
+/** Returns the text of one CommonJS script. */
+export async function generateScript(input, output) {
+  const options = { format: 'cjs', strict: true, comments: false, codeSplitting: false, dynamicImportInCjs: false };
+  const [{ code }] = await bundle(input, (build) => build.generate({ ...options, ...output }));
+  return code;
+}
+
+async function bundle(input, emit) {
   // The CommonJS build of a dependency may require its parts by computed names, which a bundler cannot follow.
   const resolve = { mainFields: ['module', 'main'] };
   const plugins = [FOLLOW_REQUIRE, ...(input.plugins ?? [])];
   const build = await rolldown({ platform: 'node', resolve, checks: { pluginTimings: false }, ...input, plugins });
   try {
-    return (await build.write(output)).output;
+    return (await emit(build)).output;
   } finally {
     await build.close();
   }
 }
 
-/**
- * A plugin for a path that the code resolves at run time and that is different in the bundle. It replaces the string
- * literal `from` with `to`, and fails the build if no module contains that literal.
- */
-export function relocate(from, to) {
-  const literal = `'${from}'`;
+/** A plugin for a path that the code resolves at run time and that is different in the bundle. */
+export const relocate = (from, to) => substitute(`'${from}'`, `'${to}'`);
+
+/** A plugin that replaces the source text `from` with `to`, and fails the build if no module contains that text. */
+export function substitute(from, to) {
   let found = false;
   return {
-    name: 'relocate',
+    name: 'substitute',
     transform: {
-      filter: { code: literal },
+      filter: { code: from },
       handler(code) {
         found = true;
-        return code.replaceAll(literal, `'${to}'`);
+        return code.replaceAll(from, () => to);
       },
     },
     renderStart() {
-      if (!found) this.error(`no module contains '${from}'; update its relocation in scripts/bundle`);
+      if (!found) this.error(`no module contains ${from}; update its replacement in scripts/bundle`);
     },
   };
 }

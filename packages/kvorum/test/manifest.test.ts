@@ -13,15 +13,22 @@ function manifest(file: string): Record<string, unknown> {
   >;
 }
 
-test.each(['name', 'version', 'engines', 'bin', 'types', 'exports', 'dependencies', 'optionalDependencies'])(
-  'the root manifest has the same %s',
-  (field) => {
-    // As text, because the order of export conditions matters.
-    expect(JSON.stringify(manifest('../../../package.json')[field])).toBe(
-      JSON.stringify(manifest('../package.json')[field]),
-    );
-  },
-);
+test.each([
+  'name',
+  'version',
+  'engines',
+  'preferUnplugged',
+  'bin',
+  'types',
+  'exports',
+  'dependencies',
+  'optionalDependencies',
+])('the root manifest has the same %s', (field) => {
+  // As text, because the order of export conditions matters.
+  expect(JSON.stringify(manifest('../../../package.json')[field])).toBe(
+    JSON.stringify(manifest('../package.json')[field]),
+  );
+});
 
 test.each([
   ['../../../package.json', ['prepare']],

@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { open } from '../src/local.ts';
 import { parseLocation, temporaryDirectory } from '../src/open/location.ts';
 
@@ -88,6 +88,13 @@ test.each([
 
 test('an aborted signal cancels the call', async () => {
   await expect(open({ signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'cancelled' });
+});
+
+test('a single executable gets the cause and the remedy', async () => {
+  const isSea = vi.spyOn(process.getBuiltinModule('node:sea'), 'isSea').mockReturnValue(true);
+  onTestFinished(() => isSea.mockRestore());
+  const message = expect.stringMatching(/runs in a single executable.*kvorum server/);
+  await expect(open()).rejects.toMatchObject({ code: 'unsupported', message });
 });
 
 test('Electron gets the cause and the remedy', async () => {

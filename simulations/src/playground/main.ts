@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { brotliDecompressSync } from 'node:zlib';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { terminalOutput } from '../cli/console.ts';
 import { outputFile } from '../cli/flag-values.ts';
@@ -24,7 +25,7 @@ const command = new Command('kvorum playground')
   .allowExcessArguments(false)
   .addHelpText('after', MORE);
 const { port = 0, out } = command.parse().opts<{ port?: number; out?: string }>();
-const page = readFileSync(new URL('playground.html', import.meta.url));
+const page = brotliDecompressSync(readFileSync(new URL('playground.html.br', import.meta.url)));
 const output = terminalOutput();
 
 if (out === undefined) serve();

@@ -7,6 +7,7 @@ import { delay } from '../adapters/system-clock.ts';
 import type { Directory } from './directory.ts';
 import { Hold } from './hold.ts';
 import { ServerLaunch } from './server-launch.ts';
+import { findServerProgram } from './server-program.ts';
 
 /** The pauses after failed starts. They cover the moment in which another server claims or releases the directory. */
 const PAUSES_MS = [10, 50, 100, 200, 400, 800];
@@ -29,7 +30,7 @@ export async function attach(directory: Directory, redis: boolean): Promise<Hold
 }
 
 async function start(directory: Directory, redis: boolean): Promise<Hold | KvorumError> {
-  const launch = new ServerLaunch(directory);
+  const launch = new ServerLaunch(directory, await findServerProgram(directory));
   // The server is known to be running, so its proof needs no timeout.
   const taken = (await launch.hasClaimed()) ? await Hold.take(directory.path, redis, 0) : undefined;
   launch.release();

@@ -10,6 +10,8 @@ export interface Directory {
   readonly user?: { readonly uid: number; readonly gid: number } | undefined;
   /** Whether root runs the server itself if `user` cannot, as when that user may not run root's Node.js. */
   readonly mayRunAsRoot?: boolean;
+  /** Loads the library's copy of the server, in base64. It is needed only where the package's files are missing. */
+  readonly importPackedServer?: () => Promise<string | undefined>;
 }
 
 /** Returns the path itself if it cannot be resolved. */

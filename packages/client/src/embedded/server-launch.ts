@@ -6,12 +6,13 @@ import type { ChildProcessByStdio } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import type { Readable } from 'node:stream';
+import type { Readable, Writable } from 'node:stream';
 import { KvorumError } from '@kvorum/common';
 import type { Report } from '@kvorum/common/internal';
 import { FIRST_HOLD_DESCRIPTOR } from '@kvorum/common/internal';
 import type { Directory } from './directory.ts';
-import { findServerProgram } from './server-program.ts';
+import type { ServerProgram } from './server-program.ts';
+import { PACKED_DESCRIPTOR } from './server-program.ts';
 
 /** The variables that configure the application, its Node.js and its tools. Windows ignores the case of names. */
 const APPLICATION_VARIABLE = /^(?:KVORUM_|NODE_|UV_|WATCH_REPORT_DEPENDENCIES$)/i;
@@ -21,7 +22,7 @@ const LAST_OUTPUT_LENGTH = 1000;
 const SHELL = '/bin/sh';
 const NODE_LAUNCHER = `
   const [program, ...args] = process.argv.slice(1);
-  const options = { stdio: ['ignore', 1, 2, ${FIRST_HOLD_DESCRIPTOR}], detached: true, windowsHide: true };
+  const options = { stdio: ['ignore', 1, 2, ${FIRST_HOLD_DESCRIPTOR}, ${PACKED_DESCRIPTOR}], detached: true, windowsHide: true };
   require('node:child_process').spawn(program, args, options).unref();`;
 
 export class ServerLaunch {
@@ -34,16 +35,16 @@ export class ServerLaunch {
   #reports = '';
   #lastOutput = '';
 
-  constructor({ path: directory, isTemporary, user }: Directory) {
+  constructor({ path: directory, isTemporary, user }: Directory, { args: nodeArgs, packed }: ServerProgram) {
     const flags = ['--data-dir', directory, ...(isTemporary ? ['--temporary'] : [])];
-    const [program = '', ...args] = [...launcher(), process.execPath, findServerProgram(), 'embedded', ...flags];
+    const [program = '', ...args] = [...launcher(), process.execPath, ...nodeArgs, 'embedded', ...flags];
     const isPassed = (name: string): boolean =>
       user === undefined ? !APPLICATION_VARIABLE.test(name) : SYSTEM_VARIABLES.includes(name);
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => isPassed(name)));
     // The application's working directory may be removed while the server runs.
     const cwd = path.parse(process.execPath).root;
     const options = { cwd, env, detached: true, windowsHide: true, ...user };
-    const child = spawn(program, args, { ...options, stdio: ['ignore', 'pipe', 'pipe', 'pipe'] });
+    const child = spawn(program, args, { ...options, stdio: ['ignore', 'pipe', 'pipe', 'pipe', 'pipe'] });
     this.#directory = directory;
     this.#child = child as ChildProcessByStdio<null, Readable, Readable>;
     this.#ended = new Promise((resolve) => {
@@ -54,6 +55,7 @@ export class ServerLaunch {
     // A process that lacks file descriptors gets a child without streams.
     if (child.pid === undefined) throw this.#error(`could not be started with ${program}`);
     for (const stream of child.stdio) stream?.on('error', () => undefined);
+    (child.stdio[PACKED_DESCRIPTOR] as Writable).end(packed);
     this.#reported = new Promise((resolve) => {
       this.#child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
         this.#reports += chunk;
@@ -80,6 +82,7 @@ export class ServerLaunch {
   detach(): void {
     this.#child.stdout.destroy();
     this.#child.stderr.destroy();
+    this.#child.stdio[PACKED_DESCRIPTOR]?.destroy();
     this.#child.unref();
   }
 

@@ -73,7 +73,12 @@ export async function open(...args: [first?: unknown, second?: OpenOptions | und
 
   const location = args.length === 0 || isOptionsFirst ? temporaryDirectory() : parseLocation(first);
   if (location.type === 'url') return connectAllowingExit(location.url, connectOptions);
-  return openDirectory(location, redis, connectOptions);
+  return openDirectory({ ...location, importPackedServer }, redis, connectOptions);
+}
+
+/** Every bundler and file tracer follows an import. A program that finds the installed server never loads this one. */
+async function importPackedServer(): Promise<string | undefined> {
+  return (await import('./packed-server.ts')).PACKED_SERVER;
 }
 
 /** Also true for an object of another realm, as in Jest. */

@@ -203,22 +203,27 @@ export function testClientInTools(project: string, name: string, running: Runnin
   test.runIf(name === 'kvorum').each([
     ['esm', 'mjs'],
     ['cjs', 'cjs'],
-  ])('open says why a bundle of format %s has no server, and its remedy works', async (format, extension) => {
-    const report = `.then((db) => db.close().then(() => 'opened'), (error) => error.code + ': ' + error.message)`;
-    write('opener.mjs', `import { open } from 'kvorum/local'; open()${report}.then(console.log);`);
-    const bundleTo = async (file: string, ...flags: string[]) => {
-      await tool(
-        'esbuild',
+  ])(
+    'open works in an esbuild bundle of format %s, with and without the installed package',
+    async (format, extension) => {
+      write(
         'opener.mjs',
-        '--bundle',
-        '--platform=node',
-        `--format=${format}`,
-        `--outfile=${file}`,
-        ...flags,
+        `import { open } from 'kvorum/local'; open().then((db) => db.close()).then(() => console.log('opened'));`,
       );
-      return node(file);
-    };
-    expect(await bundleTo(running.bench.directory(`opener.${extension}`))).toMatch(/^unsupported: .*--external:kvorum/);
-    expect(await bundleTo(`out/opener.${extension}`, '--external:kvorum')).toBe('opened\n');
-  });
+      const bundleTo = async (file: string, ...flags: string[]) => {
+        await tool(
+          'esbuild',
+          'opener.mjs',
+          '--bundle',
+          '--platform=node',
+          `--format=${format}`,
+          `--outfile=${file}`,
+          ...flags,
+        );
+        return node(file);
+      };
+      expect(await bundleTo(running.bench.directory(`opener.${extension}`), '--minify')).toBe('opened\n');
+      expect(await bundleTo(`out/opener.${extension}`, '--external:kvorum')).toBe('opened\n');
+    },
+  );
 }
