@@ -11,6 +11,7 @@
 import { createReadStream, existsSync } from 'node:fs';
 import { mkdtemp, readdir, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { retryIfHeld } from '@kvorum/client/held-files/internal';
 import type { Client } from '@kvorum/client';
 import { ClusterNeverFormed, migrate, MigrationError } from '@kvorum/migrate';
 import type { DataDirectory } from '@kvorum/server';
@@ -90,7 +91,7 @@ async function stageAndCommit(directory: string, host: MigrationHost): Promise<v
   await host.withCluster(staged, (client) => client.restore(() => createReadStream(backup)));
   await writeMarker(staged, 'MIGRATED');
   syncDirectory(staged);
-  await rename(staged, path.join(directory, COMMITTED_FOLDER));
+  await move(staged, path.join(directory, COMMITTED_FOLDER));
   syncDirectory(directory);
 }
 
@@ -103,17 +104,21 @@ async function publishCommitted(directory: string, host: MigrationHost): Promise
   if (taken.length > 0) {
     const aside = await mkdtemp(path.join(directory, 'replaced-'));
     syncDirectory(directory);
-    for (const name of taken) await rename(path.join(directory, name), path.join(aside, name));
+    for (const name of taken) await move(path.join(directory, name), path.join(aside, name));
     syncDirectory(aside);
     host.notify(`The previous folders ${taken.join(', ')} were moved to ${aside}`);
   }
-  for (const name of names) await rename(path.join(committed, name), path.join(directory, name));
-  await rmdir(committed);
+  for (const name of names) await move(path.join(committed, name), path.join(directory, name));
+  await retryIfHeld(() => rmdir(committed));
   syncDirectory(directory);
 }
 
+function move(from: string, to: string): Promise<void> {
+  return retryIfHeld(() => rename(from, to));
+}
+
 function discardStaging(directory: string): Promise<void> {
-  return rm(path.join(directory, STAGING_FOLDER), { recursive: true, force: true, maxRetries: 5 });
+  return retryIfHeld(() => rm(path.join(directory, STAGING_FOLDER), { recursive: true, force: true }));
 }
 
 function hasMarker(directory: string, marker: Marker): boolean {

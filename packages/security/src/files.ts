@@ -21,6 +21,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
+import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import { OversizedFile, readTextFile, UnsupportedEncoding } from '@kvorum/client/text/internal';
 import { SetupError } from './setup-error.ts';
 
@@ -83,7 +84,7 @@ export function write(updates: readonly FolderUpdate[]): void {
   let renamed = 0;
   try {
     for (const { temporary, target } of staged) {
-      renameSync(temporary, target);
+      retryIfHeldSync(() => renameSync(temporary, target));
       renamed += 1;
       syncFolder(path.dirname(target));
     }
@@ -110,15 +111,15 @@ function stage(updates: readonly FolderUpdate[]): StagedFile[] {
       makeFolder(folder, created);
       for (const [name, text] of Object.entries(files)) {
         const temporary = path.join(folder, `.${name}.tmp`);
-        rmSync(temporary, { force: true });
+        retryIfHeldSync(() => rmSync(temporary, { force: true }));
         staged.push({ temporary, target: path.join(folder, name) });
         writeFileSync(temporary, text, { flag: 'wx', mode: name.endsWith('.crt') ? 0o644 : 0o600, flush: true });
       }
     }
     return staged;
   } catch (error) {
-    for (const { temporary } of staged) rmSync(temporary, { force: true });
-    for (const folder of created.toReversed()) rmdirSync(folder);
+    for (const { temporary } of staged) retryIfHeldSync(() => rmSync(temporary, { force: true }));
+    for (const folder of created.toReversed()) retryIfHeldSync(() => rmdirSync(folder));
     throw error;
   }
 }

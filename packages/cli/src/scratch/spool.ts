@@ -7,6 +7,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { open, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { retryIfHeld } from '@kvorum/client/held-files/internal';
 import { fileFault } from '../process/file-fault.ts';
 import { UsageError } from '../text/words.ts';
 
@@ -37,7 +38,7 @@ export async function withSpool<T>(
 export async function openSpoolFile(): Promise<FileHandle> {
   const name = path.join(tmpdir(), `kvorum-spool-${randomUUID()}`);
   const spool = await open(name, 'wx+', 0o600).catch(failToSpool);
-  await unlink(name).catch((error: unknown) => spool.close().then(() => failToSpool(error)));
+  await retryIfHeld(() => unlink(name)).catch((error: unknown) => spool.close().then(() => failToSpool(error)));
   return spool;
 }
 

@@ -5,8 +5,11 @@
  * Invariant: a failed sync is never retried, because the system may have dropped the unwritten pages.
  */
 
-/** The same codes report a missing permission, which only waiting can tell from a held file. */
-const HELD_CODES = ['EPERM', 'EACCES', 'EBUSY'];
+/**
+ * Only waiting tells a held file from a missing permission. A deleted file may stay in its folder while it is held, and
+ * the folder is then not empty.
+ */
+const HELD_CODES = ['EPERM', 'EACCES', 'EBUSY', 'ENOTEMPTY'];
 const SYNC_CALLS = ['fsync', 'fdatasync'];
 
 const WINDOWS_WAIT_MS_MAX = 60_000;

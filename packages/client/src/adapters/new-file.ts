@@ -4,11 +4,12 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs/promises';
 import path from 'node:path';
+import { retryIfHeld } from './held-files.ts';
 
 /** Leaves room for the suffix within the 255 bytes of a file name. */
 const STEM_CHARACTERS_MAX = 50;
 
-/** Errors of platforms (Windows), file systems and permissions that do not allow fsync on a directory. */
+/** Errors of file systems and permissions that do not allow fsync on a directory. */
 const CANNOT_SYNC_DIRECTORY = new Set(['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP', 'ENOSYS', 'EBADF']);
 
 /**
@@ -36,14 +37,14 @@ export async function writeNewFile(
     }
     await publish(part, file);
   } catch (error) {
-    await fs.rm(part, { force: true });
+    await remove(part);
     throw error;
   }
   try {
-    await fs.rm(part, { force: true });
-    await syncDirectory(directory);
+    await remove(part);
+    await syncName(file);
   } catch (error) {
-    await fs.rm(file, { force: true });
+    await remove(file);
     throw error;
   }
 }
@@ -56,11 +57,22 @@ async function publish(part: string, file: string): Promise<void> {
     // File systems without hard links (FAT, SMB, FUSE) disagree on the error code. A name that is taken fails again
     // here.
     await fs.writeFile(file, '', { flag: 'wx', mode: 0o600 });
-    await fs.rename(part, file).catch(async (error: unknown) => {
-      await fs.rm(file, { force: true });
+    await retryIfHeld(() => fs.rename(part, file)).catch(async (error: unknown) => {
+      await remove(file);
       throw error;
     });
   }
+}
+
+function remove(file: string): Promise<void> {
+  return retryIfHeld(() => fs.rm(file, { force: true }));
+}
+
+/** Windows cannot sync a directory, but makes a name durable with its file, if that is open for writing. */
+async function syncName(file: string): Promise<void> {
+  if (process.platform !== 'win32') return syncDirectory(path.dirname(file));
+  const handle = await retryIfHeld(() => fs.open(file, 'r+'));
+  await handle.sync().finally(() => handle.close());
 }
 
 async function syncDirectory(directory: string): Promise<void> {

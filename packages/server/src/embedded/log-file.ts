@@ -45,7 +45,7 @@ export class LogFile implements LogOutput {
       this.#descriptor = undefined;
       renameSync(this.#file, `${this.#file}.1`);
     } catch {
-      // A full disk must not stop the server.
+      // A full disk must not stop the server. If another program holds the file, a later line renames it.
     }
   }
 }

@@ -4,6 +4,7 @@
  */
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { retryIfHeld } from '@kvorum/client/held-files/internal';
 import type { RedisLogin } from '@kvorum/common/internal';
 import { LOOPBACK } from '@kvorum/common/internal';
 import { claimPort } from '../adapters/http/port-claim.ts';
@@ -36,11 +37,11 @@ export async function reusableLogin(directory: string, directoryId: string): Pro
   }
 }
 
-export function saveLogin(directory: string, directoryId: string, { port, password }: RedisLogin): void {
+export async function saveLogin(directory: string, directoryId: string, { port, password }: RedisLogin): Promise<void> {
   const file = path.join(directory, NAME);
   const fresh = `${file}.new`;
   const content: Content = { redisPort: port, redisPassword: password, directoryId };
-  rmSync(fresh, { force: true });
+  await retryIfHeld(() => rmSync(fresh, { force: true }));
   writeFileSync(fresh, `${JSON.stringify(content)}\n`, { mode: 0o600, flag: 'wx' });
-  renameSync(fresh, file);
+  await retryIfHeld(() => renameSync(fresh, file));
 }

@@ -93,7 +93,7 @@ export class Service {
     const port = await this.#server.serveRedis(former?.port ?? 0, (given) => isSameSecret(given, password));
     const login = { port: port.address.port, password };
     // An unchanged file is not rewritten, so that a directory on a full disk still opens.
-    if (former === undefined) saveLogin(path, id, login);
+    if (former === undefined) await saveLogin(path, id, login);
     return { port, login };
   }
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { fixturePath } from '@kvorum/test-support/fixture';
-import { readScrubRecord, writeScrubRecord } from '../../src/adapters/storage/scrub/scrub-file.ts';
+import { readScrubRecord, ScrubFileWriter } from '../../src/adapters/storage/scrub/scrub-file.ts';
 
 const LOG_ID = 7;
 const fixture = (name: string) => readFileSync(fixturePath(`scrub-${name}.txt`), 'utf8');
@@ -15,10 +15,10 @@ function directoryWith(text: string): string {
   return directory;
 }
 
-it.each(['clean', 'damaged'])('keeps every field of the SCRUB file of a %s node, also after a BOM', (name) => {
+it.each(['clean', 'damaged'])('keeps every field of the SCRUB file of a %s node, also after a BOM', async (name) => {
   for (const prefix of ['', '\uFEFF']) {
     const directory = directoryWith(prefix + fixture(name));
-    writeScrubRecord(directory, LOG_ID, readScrubRecord(directory, LOG_ID));
+    await new ScrubFileWriter(directory).save(LOG_ID, readScrubRecord(directory, LOG_ID));
     expect(readFileSync(path.join(directory, 'SCRUB'), 'utf8')).toBe(fixture(name));
   }
 });

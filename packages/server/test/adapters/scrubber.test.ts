@@ -24,7 +24,7 @@ function setUp(intervalMs: number, error?: Error, keys = 1) {
     }
   }
   const start = () => {
-    const save = (saved: ScrubRecord) => void (record = saved);
+    const save = async (saved: ScrubRecord) => void (record = saved);
     const scrubber = new Scrubber(
       { clock, metrics: new MetricsRegistry(), intervalMs, parts: { state }, save },
       record,

@@ -8,7 +8,7 @@ import { DirectoryUnusable } from './directory-unusable.ts';
 export const DATA_PARTS = ['records', 'log', 'state'];
 
 /** What file systems and operating systems put on an empty volume. No hidden file holds data of Kvorum. */
-const SYSTEM_NAME = /^(?:\..*|lost\+found|System Volume Information|\$RECYCLE\.BIN)$/;
+const SYSTEM_NAME = /^(?:\..*|lost\+found|System Volume Information|\$RECYCLE\.BIN|[Dd]esktop\.ini|Thumbs\.db)$/;
 
 /** Lists a directory, without the names that an empty volume has. A missing directory counts as empty. */
 export function namesIn(directory: string): string[] {

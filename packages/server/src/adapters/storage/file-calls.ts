@@ -2,6 +2,7 @@
 import type { Stats } from 'node:fs';
 import { close, write } from 'node:fs';
 import { open, readdir, rename, stat, truncate, unlink } from 'node:fs/promises';
+import { retryIfHeld } from '@kvorum/client/held-files/internal';
 
 /** The subset of `FileHandle` that storage uses. */
 export interface OpenFile {
@@ -27,6 +28,17 @@ export interface FileCalls {
    * then.
    */
   close(descriptor: number): void;
+}
+
+/** Waits for files that another program holds. Only calls that name a file are retried, so no write or sync is. */
+export function outlastingHolds(calls: FileCalls): FileCalls {
+  return {
+    ...calls,
+    open: (...args) => retryIfHeld(() => calls.open(...args)),
+    rename: (...args) => retryIfHeld(() => calls.rename(...args)),
+    truncate: (...args) => retryIfHeld(() => calls.truncate(...args)),
+    unlink: (...args) => retryIfHeld(() => calls.unlink(...args)),
+  };
 }
 
 export const pooledCalls: FileCalls = {

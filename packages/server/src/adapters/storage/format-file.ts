@@ -14,6 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
+import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import { releaseOf } from '@kvorum/common/internal';
 import { UnknownFormat } from '../../core/index.ts';
 import { FIRST_RELEASED_FORMAT, NEWEST_VERSION, PREVIOUS_VERSION } from '../../core/layout/cluster-version.ts';
@@ -158,7 +159,7 @@ export function raiseDataFormat(directory: string, format: number): void {
 function writeFormat(directory: string, format: number): void {
   const fresh = path.join(directory, FRESH_NAME);
   writeSynced(fresh, 'w', `${format}\n`);
-  renameSync(fresh, path.join(directory, NAME));
+  retryIfHeldSync(() => renameSync(fresh, path.join(directory, NAME)));
   syncDirectory(directory);
 }
 
@@ -168,12 +169,12 @@ function writeFormat(directory: string, format: number): void {
  */
 function overwriteFormat(directory: string, format: number): void {
   const file = path.join(directory, NAME);
-  rmSync(path.join(directory, FRESH_NAME), { force: true });
+  retryIfHeldSync(() => rmSync(path.join(directory, FRESH_NAME), { force: true }));
   writeSynced(file, 'r+', String(format).padEnd(statSync(file).size, '\n'));
 }
 
 function writeSynced(file: string, flags: 'w' | 'r+', text: string): void {
-  const descriptor = openSync(file, flags, 0o600);
+  const descriptor = retryIfHeldSync(() => openSync(file, flags, 0o600));
   try {
     writeFileSync(descriptor, text);
     fsyncSync(descriptor);

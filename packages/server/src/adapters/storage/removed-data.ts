@@ -3,6 +3,7 @@
  */
 import { copyFileSync, linkSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import type { Logger } from '@kvorum/common';
 import type { Disposal } from '../../core/storage/disposal.ts';
 import { DATA_PARTS, namesIn } from './data-parts.ts';
@@ -44,11 +45,11 @@ export function fileDisposal(
 
 function copyAtomically(directory: string, copy: string): void {
   const partial = path.join(directory, PARTIAL_COPY);
-  const discard = (): void => rmSync(partial, { recursive: true, force: true });
+  const discard = (): void => retryIfHeldSync(() => rmSync(partial, { recursive: true, force: true }));
   discard();
   try {
     copyDataDirectory(directory, partial);
-    renameSync(partial, copy);
+    retryIfHeldSync(() => renameSync(partial, copy));
   } finally {
     discard();
   }
@@ -80,5 +81,5 @@ function keepFile(from: string, to: string): void {
     // The part is on another volume, or the file system has no links.
   }
   copyFileSync(from, to);
-  syncPathBlocking(to, 'r+');
+  retryIfHeldSync(() => syncPathBlocking(to, 'r+'));
 }

@@ -44,7 +44,7 @@ export async function repair(directory: string, force: boolean, onChanging: () =
       new Promise((done) => own.records.write(written, done));
     onChanging();
     await write(records);
-    const setAside = setPartsAside(directory);
+    const setAside = await setPartsAside(directory);
     const options = { known: undefined, newId: randomInt(1, 2 ** 32), segmentBytes: defaultLimits.logSegmentBytes };
     const log = await WriteAheadLog.open(openFiles(path.join(directory, 'log')), options);
     await write([logRecord(log.known)]);

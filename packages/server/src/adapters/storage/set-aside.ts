@@ -3,9 +3,10 @@
  * point or a symbolic link stays where it is, so that the node keeps using that disk: its files move into a folder
  * inside it.
  */
-import { existsSync, readdirSync, renameSync, rmdirSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { existsSync, readdirSync } from 'node:fs';
+import { rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
+import { retryIfHeld } from '@kvorum/client/held-files/internal';
 import { isLink, namesIn } from './data-parts.ts';
 import { makeDirectory, syncDirectory } from './sync-directory.ts';
 
@@ -21,30 +22,30 @@ export const STORAGE_FILE = /^(?:(?:segment|journal|table|values)-\d+|fresh)$/;
 const REBUILD_FOLDER = 'damaged-rebuild';
 
 /** Returns the folders that now hold the files. */
-export function setPartsAside(directory: string): string[] {
+export async function setPartsAside(directory: string): Promise<string[]> {
   const parts = PARTS.map((name) => path.join(directory, name)).filter((part) => existsSync(part));
   const name = unusedName('damaged', [directory, ...parts]);
   const common = path.join(directory, name);
   makeDirectory(common);
   const inside: string[] = [];
-  for (const part of parts) if (!moveDirectory(part, common)) inside.push(moveFiles(part, name));
+  for (const part of parts) if (!(await moveDirectory(part, common))) inside.push(await moveFiles(part, name));
   const isUsed = readdirSync(common).length > 0;
   if (isUsed) syncDirectory(common);
-  else rmdirSync(common);
+  else await retryIfHeld(() => rmdir(common));
   syncDirectory(directory);
   return isUsed ? [common, ...inside] : inside;
 }
 
 /** Sets the files of a running server aside. The parts stay in place, because the server watches them. */
-export function setAsideForRebuild(directory: string): void {
-  for (const part of PARTS) moveFiles(path.join(directory, part), REBUILD_FOLDER);
+export async function setAsideForRebuild(directory: string): Promise<void> {
+  for (const part of PARTS) await moveFiles(path.join(directory, part), REBUILD_FOLDER);
 }
 
 export async function discardRebuildFolders(directory: string): Promise<void> {
   for (const part of PARTS.map((name) => path.join(directory, name))) {
     const folder = path.join(part, REBUILD_FOLDER);
     if (!existsSync(folder)) continue;
-    await rm(folder, { recursive: true, force: true });
+    await retryIfHeld(() => rm(folder, { recursive: true, force: true }));
     syncDirectory(part);
   }
 }
@@ -66,10 +67,10 @@ export function unusedName(prefix: string, parents: readonly string[]): string {
 }
 
 /** Returns false for a symbolic link or a mount point. */
-function moveDirectory(part: string, into: string): boolean {
+async function moveDirectory(part: string, into: string): Promise<boolean> {
   if (isLink(part)) return false;
   try {
-    renameSync(part, path.join(into, path.basename(part)));
+    await retryIfHeld(() => rename(part, path.join(into, path.basename(part))));
     return true;
   } catch (error) {
     // Only the attempt reveals a bind mount, which may have the device number of its parent.
@@ -83,11 +84,11 @@ function moveDirectory(part: string, into: string): boolean {
  * Returns the new folder. Oldest first, so that an interruption never leaves an older log or journal that looks
  * complete.
  */
-function moveFiles(part: string, name: string): string {
+async function moveFiles(part: string, name: string): Promise<string> {
   const folder = path.join(part, name);
   makeDirectory(folder);
   const files = namesIn(part).filter((file) => STORAGE_FILE.test(file));
-  for (const file of files.sort()) renameSync(path.join(part, file), path.join(folder, file));
+  for (const file of files.sort()) await retryIfHeld(() => rename(path.join(part, file), path.join(folder, file)));
   syncDirectory(folder);
   syncDirectory(part);
   return folder;

@@ -1,6 +1,7 @@
 /** Frees the space that a start needs, from files that hold no data. */
 import { closeSync, fsyncSync, openSync, readSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import { ballastPath } from './ballast.ts';
 import { DATA_PARTS, namesIn } from './data-parts.ts';
 import { syncDirectory } from './sync-directory.ts';
@@ -14,7 +15,7 @@ import { decodeHeader, HEADER_BYTES } from './write-ahead-log/segment-format.ts'
 export function removeSpareFiles(directory: string): void {
   const unfinished = DATA_PARTS.map((part) => path.join(directory, part, 'fresh'));
   for (const file of [ballastPath(directory), ...unfinished, ...freeSegments(path.join(directory, 'log'))])
-    rmSync(file, { force: true });
+    retryIfHeldSync(() => rmSync(file, { force: true }));
 }
 
 function freeSegments(log: string): string[] {
@@ -25,7 +26,7 @@ function freeSegments(log: string): string[] {
   syncDirectory(log);
   const file = path.join(log, segmentName(newest));
   const header = Buffer.alloc(HEADER_BYTES);
-  const descriptor = openSync(file, 'r+');
+  const descriptor = retryIfHeldSync(() => openSync(file, 'r+'));
   fsyncSync(descriptor);
   readSync(descriptor, header);
   closeSync(descriptor);

@@ -9,7 +9,7 @@ import { CorruptRecord } from '../../core/index.ts';
 import { directView } from './direct-view.ts';
 import { asNoRoom } from './disk-room.ts';
 import type { FileCalls, OpenFile } from './file-calls.ts';
-import { pooledCalls } from './file-calls.ts';
+import { outlastingHolds, pooledCalls } from './file-calls.ts';
 import { canSyncDirectories, makeDirectory, syncPath } from './sync-directory.ts';
 
 /** The files of one directory. Every call rejects with the system's error. */
@@ -81,7 +81,7 @@ const SLOW_BATCH_MS = 50;
 /** The files of a real directory, which is made if it is missing. */
 export function openFiles(directory: string, calls = pooledCalls): StorageFiles {
   makeDirectory(directory);
-  return filesOf(directory, calls);
+  return filesOf(directory, outlastingHolds(calls));
 }
 
 /** Opens a directory for a reader. Writes to the files that `open` returns appear to succeed, but do nothing. */

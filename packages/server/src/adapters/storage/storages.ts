@@ -21,7 +21,7 @@ import type { StorageOptions } from './log-storage.ts';
 import { LogStorage } from './log-storage.ts';
 import { ReaderThreads } from './reader-threads.ts';
 import { reclaimReports } from './reclaim-reports.ts';
-import { readScrubRecord, writeScrubRecord } from './scrub/scrub-file.ts';
+import { readScrubRecord, ScrubFileWriter } from './scrub/scrub-file.ts';
 import { Scrubber } from './scrub/scrubber.ts';
 import { discardRebuildFolders, setAsideForRebuild } from './set-aside.ts';
 import { openFiles } from './storage-files.ts';
@@ -96,12 +96,13 @@ export async function openStorages(
   let writeAheadLog = await openLog(known);
   const own = await openRecords(directory, databaseOptions);
   const { records, registers } = own;
+  const scrubFile = new ScrubFileWriter(directory);
   const scrubber: Scrubber = new Scrubber(
     {
       ...options,
       intervalMs: options.scrubIntervalMs ?? 0,
       parts: { records: (from) => own.scrub(from), log: (from) => log.scrub(from), state: (from) => state.scrub(from) },
-      save: (record) => writeScrubRecord(directory, writeAheadLog.known.id, record),
+      save: (record) => scrubFile.save(writeAheadLog.known.id, record),
     },
     readScrubRecord(directory, writeAheadLog.known.id, options.logger),
   );
@@ -143,7 +144,11 @@ export async function openStorages(
   let purging = Promise.resolve();
   const purgeSteps = [
     () => discardRebuildFolders(directory),
-    () => state.purge().then(() => scrubber.forgetPosition()),
+    async () => {
+      await state.purge();
+      scrubber.forgetPosition();
+      await scrubber.saved;
+    },
     () => log.purge(),
   ];
   const purge = async (): Promise<void> => {
@@ -156,8 +161,8 @@ export async function openStorages(
     await disk.releaseBallast(0);
     await discardRebuildFolders(directory);
     await new Promise<void>((done) => records.write([...written, logRecord(ERASED_LOG)], done));
-    if (setsAside) setAsideForRebuild(directory);
-    else removeReplicaFiles(directory);
+    if (setsAside) await setAsideForRebuild(directory);
+    else await removeReplicaFiles(directory);
     await disk.restoreBallast();
     writeAheadLog = await room.write(() => openLog(undefined));
     await room.write(() => state.reopen());
@@ -210,6 +215,7 @@ export async function openStorages(
       // An operator stops a removed node at once, and may never start it again.
       await Promise.allSettled([purging, erasing]);
       scrubber.stop();
+      await scrubber.saved;
       await disk.stop();
       await log.close();
       await Promise.all([own.close(), reads.close(), abandoning ?? state.close()]);
@@ -233,7 +239,7 @@ async function checkTrees(directory: string, options: DatabaseOptions): Promise<
   const own = await openRecords(directory, options);
   const known = readLogRecord(own.records);
   const isErased = known?.id === ERASED_LOG.id;
-  if (isErased) removeReplicaFiles(directory);
+  if (isErased) await removeReplicaFiles(directory);
   const state = await openState(directory, options);
   checkState(directory, own.records, state);
   await Promise.all([own.close(), state.close()]);

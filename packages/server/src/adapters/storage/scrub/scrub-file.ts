@@ -14,6 +14,7 @@
  */
 import { readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { retryIfHeld } from '@kvorum/client/held-files/internal';
 import type { Logger } from '@kvorum/common';
 import type { ScrubStatus } from '@kvorum/common/internal';
 import { fieldsOf, scrubStatusOf } from '@kvorum/common/internal';
@@ -62,13 +63,33 @@ export function readScrubRecord(directory: string, logId: number, logger?: Logge
   }
 }
 
-/** Throws the system's error. Only damage is worth blocking the event loop for a sync. */
-export function writeScrubRecord(directory: string, logId: number, record: ScrubRecord): void {
-  const file = path.join(directory, NAME);
-  const flush = record.damage.length > 0;
-  writeFileSync(`${file}.new`, `${JSON.stringify({ logId, ...record })}\n`, { mode: 0o600, flush });
-  renameSync(`${file}.new`, file);
-  if (flush) syncDirectory(directory);
+/** State: the newest record, until it has replaced the file. A save that waits for a held file stores that record. */
+export class ScrubFileWriter {
+  readonly #directory: string;
+  #pending: { readonly text: string; readonly flush: boolean; isWritten: boolean } | undefined;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** Rejects with the system's error. Only damage is worth blocking the event loop for a sync. */
+  save(logId: number, record: ScrubRecord): Promise<void> {
+    const text = `${JSON.stringify({ logId, ...record })}\n`;
+    this.#pending = { text, flush: record.damage.length > 0, isWritten: false };
+    return retryIfHeld(() => this.#replaceFile());
+  }
+
+  #replaceFile(): void {
+    const pending = this.#pending;
+    if (pending === undefined) return;
+    const file = path.join(this.#directory, NAME);
+    // A scanner would hold the file again after each write.
+    if (!pending.isWritten) writeFileSync(`${file}.new`, pending.text, { mode: 0o600, flush: pending.flush });
+    pending.isWritten = true;
+    renameSync(`${file}.new`, file);
+    this.#pending = undefined;
+    if (pending.flush) syncDirectory(this.#directory);
+  }
 }
 
 function positionOf(value: unknown): ScrubPosition | undefined {

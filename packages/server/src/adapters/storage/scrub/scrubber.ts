@@ -21,7 +21,7 @@ export interface ScrubberHost {
   readonly intervalMs: number;
   /** The parts of the data directory, by name. Each can be read from a key on. */
   readonly parts: Readonly<Record<string, (from?: Uint8Array) => ScrubSteps>>;
-  save(record: ScrubRecord): void;
+  save(record: ScrubRecord): Promise<void>;
 }
 
 interface Pass {
@@ -51,6 +51,7 @@ export class Scrubber implements Scrub {
   #passes = 0;
   #readBytes = 0;
   #savedAtMs = -Infinity;
+  #saved = Promise.resolve();
   #failure: string | undefined;
   #cancelTimer: CancelTimer | undefined;
   /** Whether another reader has met damage since the pass began its current part. */
@@ -61,6 +62,11 @@ export class Scrubber implements Scrub {
     this.#host = host;
     // A time in the future stems from a wrong clock, and must not postpone the next pass.
     this.#record = record.endedAtMs > host.clock.wallMs() + RETRY_MS ? { ...record, endedAtMs: 0 } : record;
+  }
+
+  /** Resolves once the latest save has ended. */
+  get saved(): Promise<void> {
+    return this.#saved;
   }
 
   get isDamaged(): boolean {
@@ -228,11 +234,9 @@ export class Scrubber implements Scrub {
 
   #save(): void {
     this.#savedAtMs = this.#host.clock.monotonicMs();
-    try {
-      this.#host.save(this.#record);
-    } catch (error) {
-      const message = `cannot save the state of the scrub, so a restart would forget it: ${(error as Error).message}`;
+    this.#saved = this.#host.save(this.#record).catch((error: Error) => {
+      const message = `cannot save the state of the scrub, so a restart would forget it: ${error.message}`;
       this.#host.logger?.warn(message, { event: 'scrub.unsaved' });
-    }
+    });
   }
 }
