@@ -5,7 +5,8 @@
  * serializability.ts takes the order of writes from the decided logs. That is impossible for Redis commands, because a
  * gateway merges several commands into one commit, whose log entry has only their last values. So this checker searches
  * for the order (Wing and Gong, 1993), and remembers its dead ends (Lowe, 2017). The cost is exponential in the number
- * of calls that overlap, and a call with an unknown outcome overlaps all later ones.
+ * of calls that overlap, and a call with an unknown outcome overlaps all later ones. So the search tries the orders in
+ * which the fewest of those calls took effect first.
  */
 
 /** The value of each key that exists. */
@@ -46,9 +47,16 @@ export function serialOrderComplaints(history: readonly SerialCall[], prefixesMa
   }
 
   let furthest = prefixOf(new Map(), 0, []);
-  const stack = [furthest];
+  let stack = [furthest];
+  /** The prefixes that have one more call with an unknown outcome than those on the stack. */
+  let deferred: Prefix[] = [];
+  function nextPrefix(): Prefix | undefined {
+    if (stack.length === 0) [stack, deferred] = [deferred, stack];
+    return stack.pop();
+  }
+
   const seen = new Set<string>();
-  for (let prefix = stack.pop(); prefix !== undefined; prefix = stack.pop()) {
+  for (let prefix = nextPrefix(); prefix !== undefined; prefix = nextPrefix()) {
     const { state, invoked, open } = prefix;
     if (firstReturnMs(open) === Infinity) return [];
     if (firstReturnMs(open) > firstReturnMs(furthest.open)) furthest = prefix;
@@ -57,12 +65,13 @@ export function serialOrderComplaints(history: readonly SerialCall[], prefixesMa
     for (const index of open.toSorted((a, b) => callAt(b).returnedMs - callAt(a).returnedMs || b - a)) {
       const next = new Map(state);
       if (!callAt(index).apply(next)) continue;
+      const isUnknown = callAt(index).returnedMs === Infinity;
       // A call with an unknown outcome that changes nothing may as well stay open.
-      if (callAt(index).returnedMs === Infinity && textOf(next) === textOf(state)) continue;
+      if (isUnknown && textOf(next) === textOf(state)) continue;
       const rest = open.filter((other) => other !== index);
       const longer = prefixOf(next, invoked, rest);
       const identity = `${longer.invoked} ${longer.open.join()} ${textOf(next)}`;
-      if (!seen.has(identity)) stack.push(longer);
+      if (!seen.has(identity)) (isUnknown ? deferred : stack).push(longer);
       seen.add(identity);
     }
   }

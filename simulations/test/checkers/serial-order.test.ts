@@ -87,6 +87,12 @@ describe('a serial order', () => {
     ]);
   });
 
+  it('is found without trying every set of unknown outcomes after a wrong first choice', () => {
+    const unknown = Array.from({ length: 20 }, (_, index) => write(2, UNKNOWN, { [`k${index}`]: '1' }));
+    const history = [write(0, 1, { a: '1' }), write(0, 1.5, { a: '2' }), ...unknown, call(3, 4, { a: '1' })];
+    expect(serialOrderComplaints(history, 200)).toEqual([]);
+  });
+
   it('is not assumed when the search gives up', () => {
     const writes = ['a', 'b', 'c', 'd'].map((key) => write(0, 1, { [key]: '1' }));
     expect(serialOrderComplaints(writes, 3)).toEqual(['no verdict on 4 calls after 3 steps']);
