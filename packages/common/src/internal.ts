@@ -234,7 +234,7 @@ export type {
   Unchecked,
   Vitals,
 } from './status/status.ts';
-export { fieldsOf, refusesGrowth, statusFieldsOf } from './status/status.ts';
+export { fieldsOf, refusesGrowth, SENTINEL_NAME_DEFAULT, statusFieldsOf } from './status/status.ts';
 export type { Alignment } from './text/text-table.ts';
 export { textTable } from './text/text-table.ts';
 export { shareOf } from './settings/shares.ts';

@@ -1,8 +1,8 @@
 /** Finds out where a client's directory or cluster serves the Redis protocol, and what it asks for there. Stateless. */
 import type { Address } from '@kvorum/common';
-import { KvorumError, parseAddress } from '@kvorum/common';
+import { formatAddress, KvorumError, parseAddress } from '@kvorum/common';
 import type { RedisLogin, NodeStatus as Reported } from '@kvorum/common/internal';
-import { fieldsOf } from '@kvorum/common/internal';
+import { fieldsOf, SENTINEL_NAME_DEFAULT } from '@kvorum/common/internal';
 import type { DialCredentials } from '../adapters/ws-dialer.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
@@ -14,7 +14,7 @@ export type RedisEndpoint =
   | { readonly type: 'directory'; readonly login: () => RedisLogin }
   | {
       readonly type: 'cluster';
-      /** The Redis ports of the members that have answered. Each of them names the others. */
+      /** The Redis ports of the members that have answered, the primary last. Each of them names the others. */
       readonly sentinels: readonly Address[];
       readonly sentinelName: string;
       /** Undefined without TLS. */
@@ -37,11 +37,13 @@ export async function findRedisEndpoint(context: ClientContext): Promise<RedisEn
       'the Redis port takes no certificate in place of a token; connect with a token from "kvorum token create"',
     );
   }
-  const { redisSentinelName } = fieldsOf<Reported>(first.raw);
+  const { redisPrimary, redisSentinelName } = fieldsOf<Reported>(first.raw);
+  // A client that has lost the primary should ask another node first.
+  const rankOf = (address: Address): number => (formatAddress(address) === redisPrimary ? 1 : 0);
   return {
     type: 'cluster',
-    sentinels: serving.flatMap((status) => redisAddressOf(status) ?? []),
-    sentinelName: typeof redisSentinelName === 'string' ? redisSentinelName : 'kvorum',
+    sentinels: serving.flatMap((status) => redisAddressOf(status) ?? []).sort((a, b) => rankOf(a) - rankOf(b)),
+    sentinelName: typeof redisSentinelName === 'string' ? redisSentinelName : SENTINEL_NAME_DEFAULT,
     credentials,
   };
 }

@@ -24,6 +24,8 @@ const RESTART_PAUSE_MS = 5000;
 export class EmbeddedServer {
   readonly #directory: Directory;
   #redis: RedisAccess | undefined;
+  /** Whether the application has `redisUrl`, which cannot follow a change of the port. */
+  readonly #hasGivenUrl: boolean;
   #servingRedis: Promise<RedisAccess> | undefined;
   /** Has no links once the server is held. A deployment may remove a link, and a restart must still find the store. */
   #realPath: string;
@@ -37,6 +39,7 @@ export class EmbeddedServer {
   constructor(directory: Directory, redis: boolean) {
     this.#directory = directory;
     this.#realPath = directory.path;
+    this.#hasGivenUrl = redis;
     this.#redis = redis ? this.#newRedisAccess() : undefined;
   }
 
@@ -155,7 +158,7 @@ export class EmbeddedServer {
     const formerUrl = this.redisUrl;
     await this.#keep(hold);
     // The URL has a password, which must not reach a log.
-    if (this.redisUrl !== formerUrl)
+    if (this.#hasGivenUrl && this.redisUrl !== formerUrl)
       this.#warn('was restarted, but another program has its Redis port; connect Redis clients to the new redisUrl');
   }
 

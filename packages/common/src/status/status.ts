@@ -11,6 +11,9 @@ import type { RestoreStatus } from '../key-value/restore-marker.ts';
 import type { HistoryLimits } from '../keys/retained-pages.ts';
 import type { Use } from '../key-value/usage.ts';
 
+/** The master's name in Sentinel's replies, unless a status has `redisSentinelName`. */
+export const SENTINEL_NAME_DEFAULT = 'kvorum';
+
 export type NodeStatus = {
   readonly node: NodeId;
   readonly clusterId: string;
@@ -23,7 +26,7 @@ export type NodeStatus = {
   readonly redisPort?: number | undefined;
   /** The value of `--redis-advertise`, if that flag is set. */
   readonly redisAdvertise?: { readonly host: string; readonly port?: number | undefined } | undefined;
-  /** The value of `--redis-sentinel-name`. Without it, the name is "kvorum". */
+  /** The value of `--redis-sentinel-name`, if that flag is set. */
   readonly redisSentinelName?: string | undefined;
   /** True if the node's main thread was idle for at most a tenth of the last window of 20 s; absent otherwise. */
   readonly saturated?: boolean | undefined;

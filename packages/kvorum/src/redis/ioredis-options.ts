@@ -19,8 +19,8 @@ const FAILOVER = {
   // A frozen machine closes no connection, so only Sentinel's announcement moves a client that waits there.
   failoverDetector: true,
   connectTimeout: 2000,
-  // This includes the handshakes. The first sentinel may be the frozen node.
-  sentinelCommandTimeout: 1000,
+  // This includes the handshakes, which take seconds on a slow link or a busy machine. A sentinel may be frozen.
+  sentinelCommandTimeout: 3000,
   // The wait for the last replies of the former primary.
   disconnectTimeout: 200,
   // The default would miss the announcements of a restarted node for a minute.

@@ -137,6 +137,8 @@ describe.runIf(isPosix)('a secured cluster', () => {
     const signalPrimary = async (): Promise<void> => {
       const { redisPrimary } = await cluster.server(0).status();
       const primary = cluster.server(ports.findIndex((port) => redisPrimary === `${HOST}:${port}`));
+      const { sentinels } = await redisOptions(url, { prefix: 'shop/' });
+      expect(`${HOST}:${sentinels?.at(-1)?.port}`).toBe(redisPrimary);
       primary.signal(signal);
       bench.atEnd(() => primary.end('SIGKILL'));
     };

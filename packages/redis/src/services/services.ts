@@ -1,5 +1,6 @@
 /** What the gateways of a cluster share through hidden keys, and the background work for it. */
 import type { Settings } from '@kvorum/common';
+import { SENTINEL_NAME_DEFAULT } from '@kvorum/common/internal';
 import { BlockedClients } from './blocked-clients.ts';
 import { CollectorChoice } from './page-collection/collector-choice.ts';
 import { Cursors } from './cursors.ts';
@@ -24,7 +25,6 @@ import { UnlinkedPages } from './page-collection/unlinked-pages.ts';
 const CURSOR_SHARE = 1 / 5;
 /** How long closing may take: enough to revoke the lease of the subscriber counts. */
 const CLOSE_MS = 200;
-const SENTINEL_NAME_DEFAULT = 'kvorum';
 
 export class Services {
   readonly cluster: OwnCluster;

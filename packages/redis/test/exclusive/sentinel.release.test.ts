@@ -1,6 +1,6 @@
 /**
- * Real clients that fail over between real servers, with the settings of docs/guide/redis-failover.md. The programs
- * take PORTS, and on a secured cluster CA_FILE and TOKEN. They print `added N` and `ran N` for each job.
+ * Real clients that fail over between real servers, with settings like those of docs/guide/redis-failover.md. The
+ * programs take PORTS, and on a secured cluster CA_FILE and TOKEN. They print `added N` and `ran N` for each job.
  *
  * The file runs alone because each program has a session of its own, and Linux shares the processors out by session.
  * Beside other tests, the servers would starve while the programs start, and the primary would move without a fault.
