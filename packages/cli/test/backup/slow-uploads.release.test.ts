@@ -1,11 +1,13 @@
 /** HTTPS uploads tell a slow link from a silent store. */
+import { writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
-import https from 'node:https';
+import path from 'node:path';
 import { Readable } from 'node:stream';
 import timers from 'node:timers/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { createAuthority, issueCertificate } from '@kvorum/security';
 import { MockS3 } from '@kvorum/test-support/cli/mock-s3';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { Bucket } from '../../src/backup/s3/bucket.ts';
 
 const MEBIBYTE = 2 ** 20;
@@ -17,9 +19,10 @@ function write(s3: MockS3, name: string, length: number, timeoutMs: number): Pro
 
 async function startSecureStore(): Promise<MockS3> {
   const authority = await createAuthority();
-  https.globalAgent.options.ca = authority.cert;
-  onTestFinished(() => void delete https.globalAgent.options.ca);
-  return MockS3.start(await issueCertificate(authority, { names: ['127.0.0.1'] }));
+  const s3 = await MockS3.start(await issueCertificate(authority, { names: ['127.0.0.1'] }));
+  s3.env.AWS_CA_BUNDLE = path.join(temporaryDirectory(), 'ca.pem');
+  writeFileSync(s3.env.AWS_CA_BUNDLE, authority.cert);
+  return s3;
 }
 
 /** Reads at 4 MiB/s, so that the system's buffers alone hold about a second of the body. */

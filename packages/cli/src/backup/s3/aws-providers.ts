@@ -11,11 +11,14 @@ import { fromIni } from '@aws-sdk/credential-provider-ini';
 import { fromTokenFile } from '@aws-sdk/credential-provider-web-identity';
 import { getDefaultRoleAssumer, getDefaultRoleAssumerWithWebIdentity } from '@aws-sdk/nested-clients/sts';
 import { fromInstanceMetadata } from '@smithy/credential-provider-imds';
+import { NodeHttpHandler } from '@smithy/node-http-handler';
 import { KvorumError } from '@kvorum/common';
 import type { Environment } from '../../text/style.ts';
-import type { Credentials, SourceOptions } from './credentials.ts';
+import { withoutGlobalProxy } from './agents.ts';
+import type { Credentials, FetchOptions } from './credentials.ts';
+import { chooseEndpoint } from './endpoint.ts';
 import { profileFilesOf, readProfileChain } from './profile.ts';
-import { textOf } from './settings.ts';
+import { textOf } from './variables.ts';
 
 type RoleAssumer = ReturnType<typeof getDefaultRoleAssumer>;
 
@@ -26,7 +29,7 @@ const ignore = (): void => undefined;
 /** Without a logger, the SDK prints its warnings to the console. */
 const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 
-export async function fetchFromProfile(env: Environment, options: SourceOptions): Promise<Credentials> {
+export async function fetchFromProfile(env: Environment, options: FetchOptions): Promise<Credentials> {
   const chain = await readProfileChain(env);
   const uses = (source: string): boolean => chain.some((profile) => profile['credential_source'] === source);
   if (uses('Ec2InstanceMetadata') && !options.allowsInstanceRole)
@@ -57,13 +60,14 @@ export async function fetchFromProfile(env: Environment, options: SourceOptions)
     roleAssumer: withClockCorrection(getDefaultRoleAssumer(sts)),
     roleAssumerWithWebIdentity: getDefaultRoleAssumerWithWebIdentity(sts),
   });
-  return provider({ callerClientConfig: { region: () => Promise.resolve(options.region) } }).catch((error: unknown) => {
+  const provide = () => provider({ callerClientConfig: { region: () => Promise.resolve(options.region) } });
+  return withoutGlobalProxy(provide).catch((error: unknown) => {
     // The SSO provider quotes its server's error, and drops the status.
     throw serviceError !== undefined && String(error).includes(String(serviceError)) ? serviceError : error;
   });
 }
 
-export async function fetchFromWebIdentity(env: Environment, options: SourceOptions): Promise<Credentials> {
+export async function fetchFromWebIdentity(env: Environment, options: FetchOptions): Promise<Credentials> {
   const roleArn = textOf(env, 'AWS_ROLE_ARN');
   if (roleArn === '') throw new KvorumError('forbidden', 'AWS_WEB_IDENTITY_TOKEN_FILE needs the role in AWS_ROLE_ARN');
   return fromTokenFile({
@@ -75,12 +79,12 @@ export async function fetchFromWebIdentity(env: Environment, options: SourceOpti
   })();
 }
 
-export async function fetchFromContainer(env: Environment, options: SourceOptions): Promise<Credentials> {
+export async function fetchFromContainer(env: Environment, options: FetchOptions): Promise<Credentials> {
   return fromHttp(await containerConfigOf(env, options))();
 }
 
-export function fetchFromInstanceRole(_: Environment, options: SourceOptions): Promise<Credentials> {
-  return fromInstanceMetadata(metadataConfigOf(options))();
+export function fetchFromInstanceRole(_: Environment, options: FetchOptions): Promise<Credentials> {
+  return withoutGlobalProxy(fromInstanceMetadata(metadataConfigOf(options)));
 }
 
 /** STS refuses the signature of a wrong clock. Its client learns the right time from that refusal. */
@@ -93,11 +97,11 @@ function withClockCorrection(assumeRole: RoleAssumer): RoleAssumer {
     });
 }
 
-function metadataConfigOf({ timeoutMs }: SourceOptions) {
+function metadataConfigOf({ timeoutMs }: FetchOptions) {
   return { timeout: timeoutMs, maxRetries: 0, logger };
 }
 
-async function containerConfigOf(env: Environment, options: SourceOptions) {
+async function containerConfigOf(env: Environment, options: FetchOptions) {
   const tokenFile = textOf(env, 'AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE');
   // The SDK would put the file's final line break into a header.
   const token = tokenFile
@@ -112,12 +116,18 @@ async function containerConfigOf(env: Environment, options: SourceOptions) {
   };
 }
 
-function clientConfigOf({ timeoutMs }: SourceOptions) {
-  const requestHandler = { requestTimeout: timeoutMs, throwOnRequestTimeout: true };
-  return { defaultsMode: 'standard', maxAttempts: 1, requestHandler, logger } as const;
+function clientConfigOf({ timeoutMs, agents, signal }: FetchOptions) {
+  // The agent depends on the URL, which the SDK computes.
+  const handle: NodeHttpHandler['handle'] = (request, handlerOptions) => {
+    const { protocol, hostname, port = '' } = request;
+    const agent = agents.agentFor(new URL(`${protocol}//${hostname}:${port}`), timeoutMs, signal);
+    const config = { requestTimeout: timeoutMs, throwOnRequestTimeout: true, httpAgent: agent, httpsAgent: agent };
+    return new NodeHttpHandler(config).handle(request, handlerOptions);
+  };
+  return { defaultsMode: 'standard', maxAttempts: 1, requestHandler: { handle }, logger } as const;
 }
 
-function stsConfigOf(env: Environment, options: SourceOptions) {
-  const endpoint = textOf(env, 'AWS_ENDPOINT_URL_STS') || textOf(env, 'AWS_ENDPOINT_URL');
-  return { ...clientConfigOf(options), region: options.region, ...(endpoint && { endpoint }) };
+function stsConfigOf(env: Environment, options: FetchOptions) {
+  const { endpoint, ...variants } = chooseEndpoint('STS', env);
+  return { ...clientConfigOf(options), region: options.region, ...variants, ...(endpoint && { endpoint }) };
 }

@@ -4,6 +4,7 @@ import type { Environment } from '../../text/style.ts';
 import { NAME_START, parseName } from '../names.ts';
 import type { Place, StoredFile, UnfinishedWrite } from '../place.ts';
 import { MissingFile } from '../place.ts';
+import { Agents } from './agents.ts';
 import { chooseCredentialSource, withProfileSettings } from './credential-source.ts';
 import type { Patience } from './s3-client.ts';
 import { S3Client } from './s3-client.ts';
@@ -52,8 +53,9 @@ export class Bucket implements Place {
   constructor(url: string, env: Environment, patience: Patience, allowsInstanceRole = false) {
     this.#settings = readS3Settings(url, env);
     const { region } = this.#settings;
-    const source = chooseCredentialSource(env, { region, timeoutMs: patience.timeoutMs, allowsInstanceRole });
-    this.#client = new S3Client(this.#settings, source, patience);
+    const agents = new Agents(env);
+    const source = chooseCredentialSource(env, { region, timeoutMs: patience.timeoutMs, allowsInstanceRole, agents });
+    this.#client = new S3Client(this.#settings, source, agents, patience);
   }
 
   locate(name: string): string {

@@ -82,7 +82,7 @@ export class CredentialCache {
       listener = addAbortListener(signal, () => reject(new KvorumError('cancelled', 'it was cancelled')));
     });
     try {
-      this.#latest = await Promise.race([runAbortable(() => this.#fetch(), over.signal), abandoned]);
+      this.#latest = await Promise.race([runAbortable(() => this.#fetch(over.signal), over.signal), abandoned]);
       return this.#latest;
     } finally {
       clearTimeout(timer);
@@ -91,8 +91,8 @@ export class CredentialCache {
     }
   }
 
-  async #fetch(): Promise<Credentials> {
-    const credentials = await this.source.fetch().catch((error: unknown) => {
+  async #fetch(signal: AbortSignal): Promise<Credentials> {
+    const credentials = await this.source.fetch(signal).catch((error: unknown) => {
       throw credentialError(this.source.name, error);
     });
     if (!credentials.accessKeyId || !credentials.secretAccessKey)

@@ -5,7 +5,7 @@
 import { KvorumError } from '@kvorum/common';
 import type { Environment } from '../../text/style.ts';
 import type { Credentials, CredentialSource, SourceOptions } from './credentials.ts';
-import { textOf, variable } from './settings.ts';
+import { textOf, variable } from './variables.ts';
 
 /** Each provider is chosen by its variable. */
 const PROVIDERS = [
@@ -32,7 +32,7 @@ export function chooseCredentialSource(env: Environment, options: SourceOptions)
   const [origin, provider] = chosen;
   return {
     name: `the credentials of ${origin}`,
-    fetch: async () => (await import('./aws-providers.ts'))[provider](env, options),
+    fetch: async (signal) => (await import('./aws-providers.ts'))[provider](env, { ...options, signal }),
   };
 }
 

@@ -57,7 +57,8 @@ function sendInPieces(request: ClientRequest, body: Uint8Array, onProgress?: (by
       });
   };
   request.setHeader('content-length', body.length);
-  sendFrom(0);
+  // If the body began before the connection, HttpProxyAgent would send the header again in the middle of it.
+  request.once('socket', () => sendFrom(0));
 }
 
 export async function textOf({ body }: Reply): Promise<string> {

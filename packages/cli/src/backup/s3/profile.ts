@@ -1,9 +1,17 @@
 /** Reads the profile of AWS_PROFILE from AWS's shared files. */
 import { parseKnownFiles } from '@smithy/core/config';
 import type { Environment } from '../../text/style.ts';
-import { textOf } from './settings.ts';
+import { textOf } from './variables.ts';
 
 type Section = Readonly<Record<string, string | undefined>>;
+
+/** The variables that override a setting of the profile. */
+const SETTINGS = {
+  AWS_CA_BUNDLE: 'ca_bundle',
+  AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'ignore_configured_endpoint_urls',
+  AWS_USE_DUALSTACK_ENDPOINT: 'use_dualstack_endpoint',
+  AWS_USE_FIPS_ENDPOINT: 'use_fips_endpoint',
+};
 
 export function profileFilesOf(env: Environment): { filepath?: string; configFilepath?: string } {
   const [filepath, configFilepath] = [textOf(env, 'AWS_SHARED_CREDENTIALS_FILE'), textOf(env, 'AWS_CONFIG_FILE')];
@@ -22,13 +30,15 @@ export async function readProfileChain(env: Environment): Promise<Section[]> {
   return [...chain];
 }
 
-/** Returns the environment with the profile's region and S3 endpoint, unless variables set them. */
+/** Returns the environment with the profile's region and its choice of endpoints, unless variables set them. */
 export async function addProfileSettings(env: Environment): Promise<Environment> {
   const sections = await readSections(env);
-  const { region, services = '', endpoint_url: anyEndpoint } = sections[textOf(env, 'AWS_PROFILE')] ?? {};
+  const profile = sections[textOf(env, 'AWS_PROFILE')] ?? {};
+  const { region, services = '', endpoint_url: anyEndpoint } = profile;
   const endpoint = sections[`services.${services}`]?.['s3.endpoint_url'] ?? anyEndpoint;
   return {
     ...env,
+    ...Object.fromEntries(Object.entries(SETTINGS).map(([name, key]) => [name, textOf(env, name) || profile[key]])),
     AWS_REGION: textOf(env, 'AWS_REGION') || textOf(env, 'AWS_DEFAULT_REGION') || region,
     AWS_ENDPOINT_URL_S3: textOf(env, 'AWS_ENDPOINT_URL_S3') || textOf(env, 'AWS_ENDPOINT_URL') || endpoint,
   };

@@ -19,6 +19,13 @@ export interface Attempt {
   readonly source: string;
 }
 
+/** Whether the server serves a bucket only under its own host name, as those of Alibaba, Huawei and Tencent do. */
+export function needsVirtualHost(xml: Xml): boolean {
+  return ['SecondLevelDomainForbidden', 'VirtualHostDomainRequired', 'PathStyleDomainForbidden'].includes(
+    fieldOf(xml, 'Code'),
+  );
+}
+
 export function refusalOf(attempt: Attempt, { status, headers }: Reply, xml: Xml): Error {
   const code = fieldOf(xml, 'Code');
   let quoted = [`HTTP ${status}`, code, fieldOf(xml, 'Message').replace(/\.$/, '')].filter(Boolean).join(', ');
@@ -46,6 +53,7 @@ export function refusalOf(attempt: Attempt, { status, headers }: Reply, xml: Xml
     /RequestTime|BadDigest|NoSuchUpload/.test(code)
   )
     return new KvorumError('unavailable', text);
+  if (status === 407) return new KvorumError('forbidden', `${text}; check the user and password in HTTP_PROXY`);
   if (status === 401 || status === 403 || /^(?:Expired|Invalid)Token$/.test(code))
     return new KvorumError('forbidden', `${text}; check ${attempt.source} and their permissions`);
   if (code === 'NoSuchKey') return new MissingFile(text);

@@ -1,19 +1,21 @@
 /**
  * Signs, sends and retries the requests to one bucket.
  *
- * State: the offset of the store's clock. Signatures use that clock, because S3 refuses those of a wrong one.
+ * State: the offset of the store's clock, and the bucket's URL in the style that the store accepts. Signatures use the
+ * store's clock, because S3 refuses those of a wrong one.
  */
 import { createHash } from 'node:crypto';
 import { AwsV4Signer } from 'aws4fetch';
 import { KvorumError } from '@kvorum/common';
 import { pause } from '../pause.ts';
 import { MissingFile } from '../place.ts';
+import type { Agents } from './agents.ts';
 import { CredentialCache } from './credential-cache.ts';
 import type { CredentialSource } from './credentials.ts';
 import type { Reply } from './http.ts';
 import { exchange, textOf } from './http.ts';
 import type { Attempt } from './refusal.ts';
-import { refusalOf } from './refusal.ts';
+import { needsVirtualHost, refusalOf } from './refusal.ts';
 import type { S3Settings } from './settings.ts';
 import type { Xml } from './xml.ts';
 import { elementsOf, fieldOf, parseReply } from './xml.ts';
@@ -52,10 +54,14 @@ export class S3Client {
   readonly #patience: Patience;
   readonly #silenceMs: number;
   readonly #credentials: CredentialCache;
+  readonly #agents: Agents;
   #clockOffsetMs = 0;
+  #bucketUrl: string;
 
-  constructor(settings: S3Settings, source: CredentialSource, patience: Patience) {
+  constructor(settings: S3Settings, source: CredentialSource, agents: Agents, patience: Patience) {
     this.#settings = settings;
+    this.#bucketUrl = settings.bucketUrl;
+    this.#agents = agents;
     this.#patience = patience;
     this.#silenceMs = Math.min(SILENCE_TIMEOUTS * patience.timeoutMs, SILENCE_MS_MAX);
     this.#credentials = new CredentialCache(source, this.#silenceMs, () => this.storeTimeMs);
@@ -116,13 +122,14 @@ export class S3Client {
     return { xml, etag: reply.headers.etag ?? '' };
   }
 
-  /** Rejects unless the status means success. Sends once more after correcting the clock or the credentials. */
+  /** Rejects unless the status means success. Sends again after correcting the URL, the clock or the credentials. */
   async #send(request: S3Request, maySendAgain = true): Promise<{ reply: Reply; attempt: Attempt }> {
     const { method, body, signal = this.#patience.signal } = request;
-    const { region } = this.#settings;
+    const { region, virtualHostUrl } = this.#settings;
     const credentials = await this.#credentials.get(signal);
     const attempt = { what: this.#failed(request), method, region, credentials, source: this.#credentials.source.name };
     const usedOffsetMs = this.#clockOffsetMs;
+    const usedBucketUrl = this.#bucketUrl;
     const { url, headers } = await new AwsV4Signer({
       ...credentials,
       service: 's3',
@@ -133,9 +140,10 @@ export class S3Client {
       headers: { ...request.headers, ...(body && { 'content-md5': createHash('md5').update(body).digest('base64') }) },
       datetime: new Date(this.storeTimeMs).toISOString().replaceAll(/[-:]|\.\d+/g, ''),
     }).sign();
+    const agent = this.#agents.agentFor(url, this.#silenceMs, signal);
     const reply = await exchange(
       url,
-      { method, headers: Object.fromEntries(headers), signal },
+      { method, headers: Object.fromEntries(headers), agent, signal },
       body,
       this.#silenceMs,
       request.onProgress,
@@ -144,6 +152,10 @@ export class S3Client {
     if (!Number.isNaN(storeTimeMs)) this.#clockOffsetMs = storeTimeMs - Date.now();
     if (reply.status < 300) return { reply, attempt };
     const xml = parseReply(await textOf(reply));
+    if (needsVirtualHost(xml) && virtualHostUrl !== undefined && virtualHostUrl !== usedBucketUrl) {
+      this.#bucketUrl = virtualHostUrl;
+      return this.#send(request, maySendAgain);
+    }
     const refusal = refusalOf(attempt, reply, xml);
     if (!maySendAgain) throw refusal;
     if (Math.abs(this.#clockOffsetMs - usedOffsetMs) > SKEW_MS_MAX) return this.#send(request, false);
@@ -168,9 +180,11 @@ export class S3Client {
   }
 
   #unreachable(request: S3Request, { code = '', message }: NodeJS.ErrnoException): KvorumError {
-    const { origin } = new URL(this.#settings.bucketUrl);
-    const remedy = /SELF_SIGNED|UNABLE_TO/.test(code) ? '; name a private CA in NODE_EXTRA_CA_CERTS' : '';
-    return new KvorumError('unavailable', `${this.#failed(request)} at ${origin}: ${message.trim() || code}${remedy}`);
+    const route = this.#agents.describeRoute(new URL(this.#bucketUrl));
+    const remedy = /SELF_SIGNED|UNABLE_TO/.test(code)
+      ? '; name a private CA in AWS_CA_BUNDLE or NODE_EXTRA_CA_CERTS'
+      : '';
+    return new KvorumError('unavailable', `${this.#failed(request)} at ${route}: ${message.trim() || code}${remedy}`);
   }
 
   #failed({ method, name }: S3Request): string {
@@ -179,10 +193,10 @@ export class S3Client {
   }
 
   #urlOf({ name, query = {} }: S3Request): string {
-    const { bucketUrl, prefix } = this.#settings;
+    const { prefix } = this.#settings;
     const path = name === undefined ? '' : `/${prefix}${name}`.split('/').map(encode).join('/');
     const search = Object.entries(query).map(([key, value]) => `${key}=${encode(value)}`);
-    return `${bucketUrl}${path}${search.length > 0 ? '?' : ''}${search.join('&')}`;
+    return `${this.#bucketUrl}${path}${search.length > 0 ? '?' : ''}${search.join('&')}`;
   }
 }
 

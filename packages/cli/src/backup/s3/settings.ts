@@ -4,12 +4,13 @@
  */
 import type { Environment } from '../../text/style.ts';
 import { UsageError } from '../../text/words.ts';
+import type { BucketUrls } from './endpoint.ts';
+import { bucketUrlsOf } from './endpoint.ts';
+import { variable } from './variables.ts';
 
-export interface S3Settings {
+export interface S3Settings extends BucketUrls {
   /** The place as an s3:// URL that ends with "/". */
   readonly location: string;
-  /** The HTTP URL of the bucket, without a final "/". */
-  readonly bucketUrl: string;
   /** Is empty or ends with "/". */
   readonly prefix: string;
   readonly region: string;
@@ -29,30 +30,5 @@ export function readS3Settings(url: string, env: Environment): S3Settings {
   const prefix = segments.map((segment) => segment && `${segment}/`).join('');
   const region = variable(env, 'AWS_REGION') ?? variable(env, 'AWS_DEFAULT_REGION') ?? 'us-east-1';
   if (!/^[\w-]+$/.test(region)) throw new UsageError('AWS_REGION must name a region, such as eu-north-1');
-  const bucketUrl = bucketUrlOf(bucket, region, env);
-  return { location: `s3://${bucket}/${prefix}`, bucketUrl, prefix, region };
-}
-
-function bucketUrlOf(bucket: string, region: string, env: Environment): string {
-  const endpoint = variable(env, 'AWS_ENDPOINT_URL_S3') ?? variable(env, 'AWS_ENDPOINT_URL');
-  if (endpoint === undefined) {
-    const host = `s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
-    // Amazon's certificate covers a bucket in the host name only if it is a single label.
-    return /^[a-z\d-]+$/.test(bucket) ? `https://${bucket}.${host}` : `https://${host}/${bucket}`;
-  }
-  if (!/^https?:\/\/[^@?#]+$/i.test(endpoint) || !URL.canParse(endpoint))
-    throw new UsageError('AWS_ENDPOINT_URL must be a URL such as https://HOST:PORT, without credentials or a query');
-  return `${new URL(endpoint).href.replace(/\/$/, '')}/${bucket}`;
-}
-
-/** A value that came from a file often ends with a line break. */
-export function variable(env: Environment, name: string): string | undefined {
-  const value = env[name]?.trim() ?? '';
-  if (/[^ -~]/.test(value)) throw new UsageError(`${name} holds a line break or a character outside ASCII`);
-  return value === '' ? undefined : value;
-}
-
-/** Returns "" for a variable that is not set. For undefined, AWS's SDK would read the process's own environment. */
-export function textOf(env: Environment, name: string): string {
-  return env[name]?.trim() ?? '';
+  return { location: `s3://${bucket}/${prefix}`, prefix, region, ...bucketUrlsOf(bucket, region, env) };
 }

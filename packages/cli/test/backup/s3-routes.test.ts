@@ -1,0 +1,83 @@
+/** The URL of a bucket and the proxy for it. Nothing here opens a connection. */
+import { expect, test } from 'vitest';
+import { proxyFor } from '../../src/backup/s3/proxy-rules.ts';
+import { readS3Settings } from '../../src/backup/s3/settings.ts';
+
+const FIPS = { AWS_USE_FIPS_ENDPOINT: 'true' };
+const DUAL_STACK = { AWS_USE_DUALSTACK_ENDPOINT: 'TRUE' };
+const ENDPOINT = { AWS_ENDPOINT_URL: 'http://store.test:9000/' };
+
+const urlOf = (bucket, env) => readS3Settings(`s3://${bucket}/path`, env).bucketUrl;
+
+test.each([
+  ['eu-north-1', 'amazonaws.com'],
+  ['cn-northwest-1', 'amazonaws.com.cn'],
+  ['us-gov-west-1', 'amazonaws.com'],
+  ['us-iso-east-1', 'c2s.ic.gov'],
+  ['us-isob-east-1', 'sc2s.sgov.gov'],
+  ['eu-isoe-west-1', 'cloud.adc-e.uk'],
+  ['us-isof-south-1', 'csp.hci.ic.gov'],
+  ['eusc-de-east-1', 'amazonaws.eu'],
+])('a bucket in %s is under %s', (AWS_REGION, domain) => {
+  expect(urlOf('data', { AWS_REGION })).toBe(`https://data.s3.${AWS_REGION}.${domain}`);
+});
+
+test.each([
+  ['data', FIPS, 'https://data.s3-fips.us-east-1.amazonaws.com'],
+  ['data', DUAL_STACK, 'https://data.s3.dualstack.us-east-1.amazonaws.com'],
+  ['data', { ...FIPS, ...DUAL_STACK }, 'https://data.s3-fips.dualstack.us-east-1.amazonaws.com'],
+  ['my.data', {}, 'https://s3.us-east-1.amazonaws.com/my.data'],
+  ['Old_Data', {}, 'https://s3.us-east-1.amazonaws.com/Old_Data'],
+  ['data-', {}, 'https://s3.us-east-1.amazonaws.com/data-'],
+  ['data', { ...ENDPOINT, ...FIPS, ...DUAL_STACK }, 'http://store.test:9000/data'],
+  ['data', { ...ENDPOINT, AWS_ENDPOINT_URL_S3: 'https://own.test/s3' }, 'https://own.test/s3/data'],
+  ['data', { ...ENDPOINT, AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'true' }, 'https://data.s3.us-east-1.amazonaws.com'],
+])('the bucket %s with %j is at %s', (bucket, env, url) => {
+  expect(urlOf(bucket, env)).toBe(url);
+});
+
+test.each([
+  ['data--use1-az4--x-s3', {}, 'use a general purpose bucket'],
+  ['data', { ...FIPS, AWS_REGION: 'cn-north-1' }, 'no FIPS endpoints in China'],
+  ['data', { AWS_USE_FIPS_ENDPOINT: 'yes' }, 'AWS_USE_FIPS_ENDPOINT must be true or false'],
+])('the bucket %s with %j is refused', (bucket, env, message) => {
+  expect(() => urlOf(bucket, env)).toThrow(message);
+});
+
+const proxyOf = (url, env) => proxyFor(new URL(url), env)?.href;
+const PROXIES = { HTTP_PROXY: 'plain.test:3128', HTTPS_PROXY: 'https://secure.test' };
+
+test('the scheme chooses the variable, and its lower-case name takes precedence', () => {
+  expect(proxyOf('http://s3.test', PROXIES)).toBe('http://plain.test:3128/');
+  expect(proxyOf('https://s3.test', PROXIES)).toBe('https://secure.test/');
+  expect(proxyOf('https://s3.test', { ...PROXIES, https_proxy: 'lower.test' })).toBe('http://lower.test/');
+  expect(proxyOf('https://s3.test', { ...PROXIES, https_proxy: '' })).toBeUndefined();
+  expect(proxyOf('https://s3.test', { HTTP_PROXY: 'plain.test' })).toBeUndefined();
+});
+
+test.each(['localhost', 'bucket.localhost', '127.0.0.2', '[::1]', '169.254.1.1', '[fe80::1]'])(
+  '%s is never behind a proxy',
+  (host) => expect(proxyOf(`http://${host}:9000`, PROXIES)).toBeUndefined(),
+);
+
+test.each([
+  ['*', 'a.s3.test', true],
+  ['other.test, S3.test', 'a.s3.test', true],
+  ['.s3.test', 's3.test', true],
+  ['*.s3.test', 'a.s3.test', true],
+  ['3.test', 's3.test', false],
+  ['s3.test:443', 's3.test', true],
+  ['s3.test:443', 's3.test:9000', false],
+  ['192.0.2.1:9000', '192.0.2.1:9000', true],
+  ['192.0.2.0/24', '192.0.2.7', true],
+  ['192.0.2.0/30,2.7,192.0.2.0/99,192.0.2.0/', '192.0.2.7', false],
+  ['2001:db8::443', '[2001:db8::443]', true],
+  ['[2001:db8::1]:9000', '[2001:db8::1]:9000', true],
+  [',', 's3.test.', false],
+])('NO_PROXY=%s exempts %s: %s', (NO_PROXY, host, isDirect) => {
+  expect(proxyOf(`https://${host}`, { ...PROXIES, NO_PROXY }) === undefined).toBe(isDirect);
+});
+
+test.each(['socks5://user:secret@proxy.test', 'http://user:secret/@proxy.test'])('%s is refused', (HTTPS_PROXY) => {
+  expect(() => proxyOf('https://s3.test', { HTTPS_PROXY })).toThrow(/^(?!.*secret).*HTTPS_PROXY must be a URL/);
+});
