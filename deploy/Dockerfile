@@ -21,8 +21,9 @@ VOLUME /tmp
 EXPOSE 45678
 
 # The probe sends no secret, so it need not verify the certificate. It falls back to HTTP for an unsecured node.
+# Its own agent ignores the container's proxy variables.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s \
-  CMD ["node", "-e", "const probe = (scheme) => require(scheme).get(scheme + '://localhost:45678/servingz', { rejectUnauthorized: false }, ({ statusCode }) => process.exit(statusCode === 200 ? 0 : 1)); probe('https').on('error', () => probe('http'))"]
+  CMD ["node", "-e", "const probe = (scheme) => require(scheme).get(scheme + '://localhost:45678/servingz', { agent: false, rejectUnauthorized: false }, ({ statusCode }) => process.exit(statusCode === 200 ? 0 : 1)); probe('https').on('error', () => probe('http'))"]
 
 # No shell and no npx in between: node itself must receive the signal.
 STOPSIGNAL SIGTERM

@@ -4,9 +4,13 @@
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { appendFileSync, closeSync, fchmodSync, fstatSync, openSync, readFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { get } from 'node:http';
 import { createRequire } from 'node:module';
 import path from 'node:path';
+import { text } from 'node:stream/consumers';
 import { explainError, restrictionBehind } from '@kvorum/server/internal';
+import { directAgent } from './direct-agent.ts';
 import { pauseProcess } from './pause-process.ts';
 
 const STOP_TIMEOUT_MS = 5000;
@@ -167,12 +171,12 @@ export class ServerProcess {
   }
 
   async isHealthy(): Promise<boolean> {
-    return (await this.#ask('/healthz'))?.ok === true;
+    return (await this.#ask('/healthz')) !== undefined;
   }
 
   /** Whether the node is a member that answers requests, with or without a quorum. @internal */
   async isReady(timeoutMs: number): Promise<boolean> {
-    return (await this.#ask('/readyz', timeoutMs))?.ok === true;
+    return (await this.#ask('/readyz', timeoutMs)) !== undefined;
   }
 
   /**
@@ -192,8 +196,8 @@ export class ServerProcess {
   }
 
   async status(): Promise<Status | undefined> {
-    const response = await this.#ask('/status');
-    return response?.ok === true ? ((await response.json()) as Status) : undefined;
+    const body = await this.#ask('/status');
+    return body === undefined ? undefined : (JSON.parse(body) as Status);
   }
 
   /** "ended with status 1: ..." */
@@ -229,9 +233,15 @@ export class ServerProcess {
     return (lines.findLast(({ level }) => level === 'error') ?? lines.at(-1))?.message ?? '';
   }
 
-  async #ask(what: string, timeoutMs = ASK_TIMEOUT_MS): Promise<Response | undefined> {
+  /** Returns the body of a successful reply, or else undefined. */
+  async #ask(what: string, timeoutMs = ASK_TIMEOUT_MS): Promise<string | undefined> {
     try {
-      return await fetch(`http://${this.address}${what}`, { signal: AbortSignal.timeout(timeoutMs) });
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        const options = { agent: directAgent, signal: AbortSignal.timeout(timeoutMs) };
+        get(`http://${this.address}${what}`, options, resolve).on('error', reject);
+      });
+      const body = await text(response);
+      return response.statusCode === 200 ? body : undefined;
     } catch {
       return undefined;
     }

@@ -8,6 +8,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { request as httpRequest } from 'node:http';
 import { pipeline } from 'node:stream';
+import { directAgent } from '../direct-agent.ts';
 import type { ServerProcess } from '../server-process.ts';
 import type { LiveNode } from './live-node.ts';
 import { TOKEN_HEADER } from './protocol.ts';
@@ -46,7 +47,7 @@ function forward(
 ): Promise<IncomingMessage | undefined> {
   return new Promise((resolve) => {
     const options = { method: request.method, path: request.url, headers: forwardable(request.headers) };
-    const upstream = httpRequest(`http://${server.address}`, options, resolve);
+    const upstream = httpRequest(`http://${server.address}`, { ...options, agent: directAgent }, resolve);
     const abort = (): void => void upstream.destroy();
     const recheck = setInterval(() => {
       void liveNode.find().then((live) => live === server || abort());
