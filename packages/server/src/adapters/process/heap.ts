@@ -1,7 +1,10 @@
 /** The calling thread's JavaScript heap, and the buffers that it keeps alive. */
 import { getHeapStatistics } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { oldSpaceBytesOf } from './heap-limit.ts';
 import { exposeGc } from './v8-flags.ts';
+
+const OLD_SPACE_BYTES = oldSpaceBytesOf([process.env['NODE_OPTIONS'], ...process.execArgv].join(' '));
 
 /**
  * V8's collection function. Not named `gc`: a thread that starts later has that global, and its bundle could not
@@ -17,7 +20,7 @@ export function heapUse(): { readonly bytes: number; readonly limitShare: number
   const heap = getHeapStatistics();
   return {
     bytes: heap.total_physical_size + heap.external_memory,
-    limitShare: heap.used_heap_size / heap.heap_size_limit,
+    limitShare: heap.used_heap_size / (OLD_SPACE_BYTES ?? heap.heap_size_limit),
   };
 }
 
