@@ -1,5 +1,5 @@
 import dns from 'node:dns';
-import { createServer } from 'node:net';
+import { createServer, setDefaultAutoSelectFamily } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { Address, Connection } from '@kvorum/common';
@@ -79,6 +79,25 @@ test('a name with several addresses is explained by their errors', () => {
   const error = Object.assign(new AggregateError(errors), { code: 'EADDRNOTAVAIL' });
   const trouble = { reason: 'connect EADDRNOTAVAIL, connection refused', refused: true, symptom: 'no-server' };
   expect(explainDialError(error, undefined)).toEqual(trouble);
+});
+
+test('every address of a name is tried, even if the application has turned that default off', async () => {
+  const { address } = await start();
+  const addresses = [
+    { address: '::1', family: 6 },
+    { address: '127.0.0.1', family: 4 },
+  ];
+  const lookup = vi
+    .spyOn(dns, 'lookup')
+    .mockImplementation((_host, _options, done) => setImmediate(done, null, addresses));
+  setDefaultAutoSelectFamily(false);
+  cleanups.push(() => {
+    lookup.mockRestore();
+    setDefaultAutoSelectFamily(true);
+  });
+  const { events } = dial(new WsDialer(defaultClientTimings), { ...address, host: 'both.test' });
+  await until(() => events.length > 0);
+  expect(events).toEqual(['open']);
 });
 
 test('closing twice reports the first reason once, and disconnects from the server', async () => {

@@ -84,6 +84,12 @@ export interface WsDialerOptions {
 const CLOSE_REASON_BYTES_MAX = 123;
 const TEXT_FRAME_REASON = 'protocol error: the server sent a text frame';
 
+/**
+ * Tries every address of a name, whatever default the application has set: `localhost` often resolves to ::1 first.
+ * Node.js abandons an attempt after 250 ms by default, which is less than a round trip between some continents.
+ */
+const EVERY_ADDRESS = { autoSelectFamily: true, autoSelectFamilyAttemptTimeout: 500 };
+
 const clock = new SystemClock();
 const records = new PartialRecords(backgroundClock, CLIENT_RECORD_POLL_MS);
 /**
@@ -290,6 +296,7 @@ class WsConnection implements Connection {
     const all = {
       ...socketOptions(options),
       ...maskOptions(address, credentials !== undefined),
+      ...EVERY_ADDRESS,
       headers,
       lookup,
       ...(credentials && secureOptions(credentials, headers)),
