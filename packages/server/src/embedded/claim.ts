@@ -9,6 +9,7 @@ import { ACCESS_FILE, directoryIdOf, isRunFolderName } from '@kvorum/common/inte
 import type { DataDirectory } from '../adapters/storage/data-directory.ts';
 import { claimIgnoredDirectory, DirectoryInUse, runningOwner } from '../adapters/storage/data-directory.ts';
 import { namesIn } from '../adapters/storage/data-parts.ts';
+import { isOutOfDescriptors } from '../adapters/storage/descriptors.ts';
 import { hasNodeRecords, readDataFormat } from '../adapters/storage/format-file.ts';
 import { holdsLmdbFiles } from '../adapters/storage/lmdb-directory.ts';
 import type { RunFolder } from '../adapters/storage/run-folder.ts';
@@ -67,6 +68,7 @@ function list(directory: string): string[] {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'ENOTDIR') throw unusable(directory, 'it is a file; name a directory');
+    if (isOutOfDescriptors(error)) throw error;
     throw unusable(directory, `it cannot be read (${code}); name a directory that this user may read and write`);
   }
 }

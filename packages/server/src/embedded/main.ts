@@ -86,7 +86,11 @@ async function prepare(given: string, isTemporary: boolean): Promise<void> {
     if (request.type === 'hold' && !holds.add(socket)) sendLine(socket, { isEnding: true } satisfies Ending);
     else void serving.then((service) => service.serve(socket, request));
   });
-  const filesForOpeners = [path.join(directory.path, 'LOCK'), ...(await gate.open(directory.runFolder))];
+  const gateFiles = await gate.open(directory.runFolder).catch((error: unknown) => {
+    directory.markStartFailed();
+    throw error;
+  });
+  const filesForOpeners = [path.join(directory.path, 'LOCK'), ...gateFiles];
   await checkIsOneNode(directory.path);
   makeDataPrivate(directory.path);
   report({ type: 'claimed' });

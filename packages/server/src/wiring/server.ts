@@ -15,6 +15,7 @@ import {
 } from '@kvorum/common';
 import { pluralize, reportViolationsTo, showSize, timingsFor } from '@kvorum/common/internal';
 import { ClientRegistry } from '../adapters/clients/client-registry.ts';
+import type { DataDirectory } from '../adapters/storage/data-directory.ts';
 import { claimDirectory } from '../adapters/storage/data-directory.ts';
 import { watchDirectory } from '../adapters/storage/directory-watch.ts';
 import { checkDataFormat, raiseDataFormat } from '../adapters/storage/format-file.ts';
@@ -112,6 +113,7 @@ const logger = throttledLogger(
 /** The parts that have started so far. Until they are set, a connection is told that the node is just starting. */
 const running: {
   security?: NodeSecurity;
+  directory?: DataDirectory;
   node?: Node;
   /** The advertised address. */
   address?: Address;
@@ -129,8 +131,16 @@ reportViolationsTo(violationReporter(metrics, logWriter));
 /** Stops the node at once, and ends the process once the reason is logged. */
 function fail(failure: Failure, cause?: unknown): void {
   running.node?.stop();
+  if (running.node === undefined) undoFirstStart();
   embedding?.onFailure(failure, cause);
   shutdown.fail(failure);
+}
+
+function undoFirstStart(): void {
+  if (running.directory === undefined) return;
+  // The thread must not write to the directory again.
+  void abandonStorageThread();
+  running.directory.markStartFailed();
 }
 
 /** Records the corruption that stops a running node, so that after a restart it leads no group and rebuilds. */
@@ -174,6 +184,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
 
   startProgress.enter('lock');
   const directory = embedding?.directory ?? claimDirectory(path.resolve(flags.dataDir));
+  running.directory = directory;
   process.on('exit', () => directory.release());
   if (embedding === undefined && flags.dataDir === defaultDataDir(flags.port)) hideFromGit(directory.path);
   checkDataFormat(directory.path);
@@ -236,6 +247,8 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   logListening(flags, web, redis, directory.path);
   logger.info(`has a memory budget of ${showSize(flags.memory.bytes)}`);
 
+  // A failure in the background has marked the directory, so no node may run in it.
+  if (shutdown.hasBegun) return;
   startProgress.enter('replicas');
   const seedName = openSeedName(flags, address, storages.records, security);
   const transport = new WsPeerTransport(logger, address, metrics, settings, security?.tls);

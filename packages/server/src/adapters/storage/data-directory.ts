@@ -5,13 +5,14 @@ import { START_BYTES } from './ballast.ts';
 import type { DirectoryLock } from './directory-lock.ts';
 import { DirectoryInUse, isInUse, lockDirectory, lockInSystem, runningOwner } from './directory-lock.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
+import { noteContents, noteMissingDirectories } from './first-start.ts';
 import { refuseOtherFormats } from './format-file.ts';
 import { SpaceMeter } from './free-space.ts';
 import { makeIgnoredDirectory } from './ignored-directory.ts';
 import { elsewhere } from './other-directory.ts';
 import { removeSpareFiles } from './start-space.ts';
 import { makeDirectory } from './sync-directory.ts';
-import { systemErrorOf } from './system-error.ts';
+import { restrictionBehind, systemErrorOf } from './system-error.ts';
 
 export { DirectoryInUse, DirectoryUnusable, runningOwner };
 
@@ -19,6 +20,8 @@ export interface DataDirectory {
   readonly path: string;
   /** Releases the lock. Further calls do nothing. */
   release(): void;
+  /** Makes `release` remove what a first start has created. Only for a start whose node never ran. @internal */
+  markStartFailed(): void;
 }
 
 /** Creates the directory if need be. Throws {@link DirectoryInUse}, {@link DirectoryUnusable} or UnknownFormat. */
@@ -36,6 +39,7 @@ export function claimIgnoredDirectory(directory: string): DataDirectory & Direct
 }
 
 function claim(directory: string, make: (directory: string) => void): DataDirectory & DirectoryLock {
+  const removeNewDirectories = noteMissingDirectories(directory);
   try {
     checkPath(directory);
     make(directory);
@@ -45,15 +49,22 @@ function claim(directory: string, make: (directory: string) => void): DataDirect
     try {
       checkRoom(directory);
       const lock = lockDirectory(directory, unlockInSystem !== undefined);
+      const removeNewFiles = noteContents(directory);
       let isReleased = false;
+      let hasFailed = false;
       return {
         path: directory,
         runFolder: lock.runFolder,
         release: () => {
           if (isReleased) return;
           isReleased = true;
+          if (hasFailed) removeNewFiles();
           lock.release();
           unlockInSystem?.();
+          if (hasFailed) removeNewDirectories();
+        },
+        markStartFailed: () => {
+          hasFailed = true;
         },
       };
     } catch (error) {
@@ -61,6 +72,7 @@ function claim(directory: string, make: (directory: string) => void): DataDirect
       throw error;
     }
   } catch (error) {
+    if (!(error instanceof DirectoryInUse)) removeNewDirectories();
     const sentence = describeFault(directory, error as NodeJS.ErrnoException);
     throw sentence === undefined ? error : new DirectoryUnusable(sentence, { cause: error });
   }
@@ -118,11 +130,11 @@ function describeFault(directory: string, error: NodeJS.ErrnoException): string 
     case 'EPERM':
       return unusable(directory, 'no permission to write there', 'make it writable for this user');
     case 'EROFS':
-      return unusable(directory, 'its file system is read-only');
     case 'ENOSPC':
-      return unusable(directory, 'there is no disk space left', 'free some disk space');
-    case 'EDQUOT':
-      return unusable(directory, 'the disk quota is exceeded', 'raise the quota, free some disk space');
+    case 'EDQUOT': {
+      const restriction = restrictionBehind(error);
+      return restriction && unusable(directory, restriction.cause, restriction.remedy);
+    }
     case 'ENOENT':
     case 'ENOTDIR':
     case 'EISDIR':

@@ -7,6 +7,7 @@
  */
 import { existsSync, readdirSync, rmdirSync, rmSync, unlinkSync } from 'node:fs';
 import path from 'node:path';
+import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 
 const PARTS = ['records', 'state', 'log'];
 const FILES = ['SCRUB', 'FORMAT.new', 'FORMAT'];
@@ -21,7 +22,7 @@ export function noteMissingDirectories(directory: string): () => void {
   for (let each = directory; !existsSync(each) && each !== path.dirname(each); each = path.dirname(each))
     missing.push(each);
   return () =>
-    untilFailure(() => {
+    attempt(() => {
       for (const each of missing.filter((made) => existsSync(made))) {
         if (each === directory && readdirSync(each).join() === GIT_IGNORE) unlinkSync(path.join(each, GIT_IGNORE));
         rmdirSync(each);
@@ -30,16 +31,18 @@ export function noteMissingDirectories(directory: string): () => void {
 }
 
 /**
- * Notes the contents of a locked directory. The result removes what a first start has added, and never throws. It does
- * nothing in a directory that a node has used before.
+ * Notes the contents of a locked directory. The result removes what a first start has added. It does nothing in a
+ * directory that a node has used before, or that cannot be listed. Neither throws.
  */
 export function noteContents(directory: string): () => void {
-  if (existsSync(path.join(directory, 'FORMAT'))) return () => undefined;
-  const before = new Set(storageFilesIn(directory));
+  const before = attempt(() =>
+    readdirSync(directory).includes('FORMAT') ? undefined : new Set(storageFilesIn(directory)),
+  );
+  if (before === undefined) return () => undefined;
   return () =>
-    untilFailure(() => {
+    attempt(() => {
       const added = storageFilesIn(directory).filter((file) => !before.has(file));
-      for (const file of added) rmSync(file, { recursive: true, force: true });
+      for (const file of added) retryIfHeldSync(() => rmSync(file, { recursive: true, force: true }));
     });
 }
 
@@ -48,23 +51,14 @@ function storageFilesIn(directory: string): string[] {
   const names = readdirSync(directory);
   const present = (wanted: string[]): string[] =>
     wanted.filter((name) => names.includes(name)).map((name) => path.join(directory, name));
-  return [...present(PARTS).flatMap((part) => [...filesIn(part), part]), ...present(FILES)];
+  return [...present(PARTS).flatMap((part) => [...readdirSync(part).map((name) => path.join(part, name)), part]), ...present(FILES)];
 }
 
-function filesIn(part: string): string[] {
+function attempt<Result>(action: () => Result): Result | undefined {
   try {
-    return readdirSync(part).map((name) => path.join(part, name));
-  } catch (error) {
-    // The check of the parts explains these.
-    if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return [];
-    throw error;
-  }
-}
-
-function untilFailure(remove: () => void): void {
-  try {
-    remove();
+    return action();
   } catch {
     // The next start accepts what is left.
+    return undefined;
   }
 }
