@@ -297,7 +297,9 @@ export class LocalCluster {
 /** Why a server did not start, without blame for anybody who is not known to be in the way. */
 function explainEnd(server: ServerProcess): string {
   const owner = runningOwner(server.dataDir);
-  if (owner === undefined) return `${server.name} at ${server.address} ${server.howItEnded}`;
+  // The user of a local cluster has no such flag.
+  const howItEnded = server.howItEnded.replace('choose another --data-dir', 'start it in another directory');
+  if (owner === undefined) return `${server.name} at ${server.address} ${howItEnded}`;
   return `the data of ${server.name} in ${server.dataDir} is in use by process ${owner}${describeOwner(owner)}`;
 }
 

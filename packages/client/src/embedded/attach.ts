@@ -6,6 +6,7 @@ import { KvorumError } from '@kvorum/common';
 import { delay } from '../adapters/system-clock.ts';
 import type { Directory } from './directory.ts';
 import { Hold } from './hold.ts';
+import { checkPermissionModel } from './permission-model.ts';
 import { ServerLaunch } from './server-launch.ts';
 import { findServerProgram } from './server-program.ts';
 
@@ -30,7 +31,8 @@ export async function attach(directory: Directory, redis: boolean): Promise<Hold
 }
 
 async function start(directory: Directory, redis: boolean): Promise<Hold | KvorumError> {
-  const launch = new ServerLaunch(directory, await findServerProgram(directory));
+  checkPermissionModel(directory);
+  const launch = await ServerLaunch.start(directory, await findServerProgram(directory));
   // The server is known to be running, so its proof needs no timeout.
   const taken = (await launch.hasClaimed()) ? await Hold.take(directory.path, redis, 0) : undefined;
   launch.release();

@@ -4,12 +4,14 @@
  */
 import type { ChildProcessByStdio } from 'node:child_process';
 import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { once } from 'node:events';
+import { existsSync, statfsSync } from 'node:fs';
+import { constants } from 'node:os';
 import path from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { KvorumError } from '@kvorum/common';
 import type { Report } from '@kvorum/common/internal';
-import { FIRST_HOLD_DESCRIPTOR } from '@kvorum/common/internal';
+import { FIRST_HOLD_DESCRIPTOR, restrictionOf } from '@kvorum/common/internal';
 import type { Directory } from './directory.ts';
 import type { ServerProgram } from './server-program.ts';
 import { PACKED_DESCRIPTOR } from './server-program.ts';
@@ -19,6 +21,7 @@ const APPLICATION_VARIABLE = /^(?:KVORUM_|NODE_|UV_|WATCH_REPORT_DEPENDENCIES$)/
 /** The variables of a server that runs as another user. That user can read them, and root's may hold secrets. */
 const SYSTEM_VARIABLES = ['PATH', 'LD_LIBRARY_PATH', 'TZ'];
 const LAST_OUTPUT_LENGTH = 1000;
+const CHECK_MACHINE = "check the machine's memory and limits, and that kvorum is installed completely";
 const SHELL = '/bin/sh';
 const NODE_LAUNCHER = `
   const [program, ...args] = process.argv.slice(1);
@@ -28,14 +31,13 @@ const NODE_LAUNCHER = `
 export class ServerLaunch {
   readonly #directory: string;
   readonly #child: ChildProcessByStdio<null, Readable, Readable>;
-  /** Resolves with how the server ended. */
-  readonly #ended: Promise<string>;
+  readonly #ended: Promise<void>;
   /** Resolves once the server has sent a report. */
   readonly #reported: Promise<void>;
   #reports = '';
   #lastOutput = '';
 
-  constructor({ path: directory, isTemporary, user }: Directory, { args: nodeArgs, packed }: ServerProgram) {
+  static async start({ path: directory, isTemporary, user }: Directory, { args: nodeArgs, packed }: ServerProgram): Promise<ServerLaunch> {
     const flags = ['--data-dir', directory, ...(isTemporary ? ['--temporary'] : [])];
     const [program = '', ...args] = [...launcher(), process.execPath, ...nodeArgs, 'embedded', ...flags];
     const isPassed = (name: string): boolean =>
@@ -45,15 +47,20 @@ export class ServerLaunch {
     const cwd = path.parse(process.execPath).root;
     const options = { cwd, env, detached: true, windowsHide: true, ...user };
     const child = spawn(program, args, { ...options, stdio: ['ignore', 'pipe', 'pipe', 'pipe', 'pipe'] });
+    if (child.pid === undefined) {
+      const [error] = (await once(child, 'error')) as [Error];
+      const restriction = restrictionOf(error, constants.errno, statfsSync);
+      const advice = restriction && `${restriction.cause}; ${restriction.remedy}`;
+      throw startError(directory, `could not be started (${error.message})`, advice);
+    }
+    return new ServerLaunch(directory, child as ChildProcessByStdio<null, Readable, Readable>, packed);
+  }
+
+  private constructor(directory: string, child: ChildProcessByStdio<null, Readable, Readable>, packed?: Uint8Array) {
     this.#directory = directory;
-    this.#child = child as ChildProcessByStdio<null, Readable, Readable>;
-    this.#ended = new Promise((resolve) => {
-      child.on('error', ({ message }) => resolve(`could not be started (${message})`));
-      // The server has inherited the launcher's streams, so they close only when both have exited.
-      child.on('close', () => resolve('has exited'));
-    });
-    // A process that lacks file descriptors gets a child without streams.
-    if (child.pid === undefined) throw this.#error(`could not be started with ${program}`);
+    this.#child = child;
+    // The server has inherited the launcher's streams, so they close only when both have exited.
+    this.#ended = new Promise((resolve) => child.on('close', () => resolve()));
     for (const stream of child.stdio) stream?.on('error', () => undefined);
     (child.stdio[PACKED_DESCRIPTOR] as Writable).end(packed);
     this.#reported = new Promise((resolve) => {
@@ -88,11 +95,11 @@ export class ServerLaunch {
 
   /** Waits until a server that has granted nothing has ended, and returns why. */
   async failure(): Promise<KvorumError> {
-    const how = await this.#ended;
+    await this.#ended;
     const report = this.#reportOf('failed');
     if (report?.type === 'failed') return new KvorumError(report.code, report.message);
     const output = this.#lastOutput.trim();
-    return this.#error(output === '' ? how : `${how} after it wrote ${JSON.stringify(output)}`);
+    return startError(this.#directory, output === '' ? 'has exited' : `has exited after it wrote ${JSON.stringify(output)}`);
   }
 
   #reportOf(type: Report['type']): Report | undefined {
@@ -101,13 +108,10 @@ export class ServerLaunch {
       .map(parseReport)
       .find((report) => report?.type === type);
   }
+}
 
-  #error(what: string): KvorumError {
-    return new KvorumError(
-      'unavailable',
-      `the server of ${this.#directory} ${what}; check the machine's memory and limits, and that kvorum is installed completely`,
-    );
-  }
+function startError(directory: string, what: string, advice = CHECK_MACHINE): KvorumError {
+  return new KvorumError('unavailable', `the server of ${directory} ${what}; ${advice}`);
 }
 
 /**
@@ -117,7 +121,8 @@ export class ServerLaunch {
 function launcher(): string[] {
   // The first process of a container would adopt the server, and Node.js reaps only the children that it has started.
   if (process.pid === 1) return [];
-  const hasShell = process.platform !== 'win32' && existsSync(SHELL);
+  // The permission model of Node.js may forbid even the look for the shell.
+  const hasShell = process.platform !== 'win32' && !('permission' in process) && existsSync(SHELL);
   return hasShell ? [SHELL, '-c', '"$@" &', 'sh'] : [process.execPath, '-e', NODE_LAUNCHER];
 }
 

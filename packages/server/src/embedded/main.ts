@@ -135,9 +135,9 @@ function reportFailure(message: string, cause: unknown, isTemporary: boolean): v
   if (cause instanceof KvorumError) return report({ type: 'failed', code: cause.code, message: cause.message });
   const remedy = (cause as NodeJS.ErrnoException | undefined)?.code === 'EACCES' ? CHANGE_OWNER : '';
   // The caller of `open` has no flags.
-  const told = message
-    .replace('choose another --data-dir', isTemporary ? OTHER_TEMPORARY_FOLDER : 'choose another directory')
-    .replace('name its new place in --data-dir', 'open it there');
+  const told = isTemporary
+    ? message.replace(/(?:choose another|move the whole .*) --data-dir/, OTHER_TEMPORARY_FOLDER)
+    : message.replace('another --data-dir', 'another directory').replace('name its new place in --data-dir', 'open it there');
   report({ type: 'failed', code: codeOf(cause), message: told + remedy });
 }
 

@@ -160,7 +160,7 @@ signalActions.reload = () => {
 };
 process.on('uncaughtException', (error) => {
   rememberDamage(error);
-  fail(describeFailure(error, flags));
+  fail(describeFailure(error, flags), error);
 });
 
 watchFromMainThread(
@@ -191,7 +191,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   const onStorageFailure = (error: Error): void => {
     running.storageFailure = error.message;
     rememberDamage(error);
-    fail(describeStorageFailure(error, directory.path, flags));
+    fail(describeStorageFailure(error, directory.path, flags), error);
   };
   const onFull = (isFull: boolean): void => {
     if (isFull) logger.warn(fullDiskWarning(directory.path));

@@ -1,5 +1,5 @@
 /** A node's data directory, which one process owns at a time. Explains why a directory cannot be used. */
-import { realpathSync, statSync } from 'node:fs';
+import { closeSync, openSync, realpathSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { START_BYTES } from './ballast.ts';
 import type { DirectoryLock } from './directory-lock.ts';
@@ -49,6 +49,7 @@ function claim(directory: string, make: (directory: string) => void): DataDirect
     try {
       checkRoom(directory);
       const lock = lockDirectory(directory, unlockInSystem !== undefined);
+      const freeDescriptor = reserveDescriptor(directory);
       const removeNewFiles = noteContents(directory);
       let isReleased = false;
       let hasFailed = false;
@@ -58,6 +59,7 @@ function claim(directory: string, make: (directory: string) => void): DataDirect
         release: () => {
           if (isReleased) return;
           isReleased = true;
+          freeDescriptor();
           if (hasFailed) removeNewFiles();
           lock.release();
           unlockInSystem?.();
@@ -75,6 +77,16 @@ function claim(directory: string, make: (directory: string) => void): DataDirect
     if (!(error instanceof DirectoryInUse)) removeNewDirectories();
     const sentence = describeFault(directory, error as NodeJS.ErrnoException);
     throw sentence === undefined ? error : new DirectoryUnusable(sentence, { cause: error });
+  }
+}
+
+/** A process that ends for lack of file descriptors still needs one to release its directory. */
+function reserveDescriptor(directory: string): () => void {
+  try {
+    const descriptor = openSync(directory, 'r');
+    return () => closeSync(descriptor);
+  } catch {
+    return () => undefined;
   }
 }
 
