@@ -10,6 +10,7 @@ import { createReadStream } from 'node:fs';
 import fs from 'node:fs/promises';
 import { constants } from 'node:os';
 import path from 'node:path';
+import { retryIfHeld } from '@kvorum/client/held-files/internal';
 import { writeNewFile } from '@kvorum/client/new-file';
 import { ACCESS_DENIED, nameSystemError } from '@kvorum/common/internal';
 import { UsageError } from '../text/words.ts';
@@ -86,7 +87,7 @@ export class Folder implements Place {
   async remove(name: string): Promise<void> {
     try {
       await this.#checkDevice();
-      await fs.unlink(this.locate(name)).catch(ignoreMissing);
+      await retryIfHeld(() => fs.unlink(this.locate(name))).catch(ignoreMissing);
     } catch (error) {
       throw explain(error, `cannot delete ${this.locate(name)}`);
     }

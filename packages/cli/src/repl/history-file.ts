@@ -6,6 +6,7 @@
  */
 import { appendFileSync, chmodSync, readFileSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { BRIEF_WAIT_MS_MAX, retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import { hideTokens } from '@kvorum/client';
 import { expandHome, homeDirectory } from '../process/home-path.ts';
 import type { Environment } from '../text/style.ts';
@@ -74,7 +75,7 @@ export class HistoryFile {
   #rewrite(path: string): void {
     const temporaryPath = `${path}.${process.pid}`;
     writeFileSync(temporaryPath, `${this.#lines.join('\n')}\n`, { mode: OWNER_ONLY });
-    renameSync(temporaryPath, path);
+    retryIfHeldSync(() => renameSync(temporaryPath, path), BRIEF_WAIT_MS_MAX);
   }
 
   /** Runs `action` if there is a usable file. The first error ends all further use of the file. */
