@@ -7,6 +7,7 @@
  */
 import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
+import { retryIfHeld } from '../adapters/held-files.ts';
 import { KvorumError } from '@kvorum/common';
 import type { RedisLogin, Request } from '@kvorum/common/internal';
 import { SocketRefused } from '../adapters/dial-trouble.ts';
@@ -109,7 +110,7 @@ export class EmbeddedServer {
     this.#redis?.close();
     if (!this.#directory.isTemporary) return;
     // The server removes the directory too, unless it was killed.
-    await rm(this.#directory.path, { recursive: true, force: true, maxRetries: 3 }).catch(() => undefined);
+    await retryIfHeld(() => rm(this.#directory.path, { recursive: true, force: true })).catch(() => undefined);
   }
 
   async #attach(): Promise<Hold> {

@@ -6,12 +6,13 @@
 import { closeSync, readdirSync, readFileSync } from 'node:fs';
 import { FIRST_HOLD_DESCRIPTOR } from '@kvorum/common/internal';
 
-/** Only Linux has this folder. */
 const DESCRIPTORS = '/proc/self/fdinfo';
 /** Node.js opens all its own descriptors with this flag, and a descriptor that has it is not inherited. */
 const O_CLOEXEC = 0o2000000;
 
 export function closeInheritedDescriptors(): void {
+  // Under Wine the folder exists too, but its numbers are not this program's descriptors.
+  if (process.platform !== 'linux') return;
   for (const descriptor of openDescriptors()) {
     if (descriptor > FIRST_HOLD_DESCRIPTOR && isInherited(descriptor)) closeSync(descriptor);
   }
