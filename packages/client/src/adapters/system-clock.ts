@@ -30,6 +30,8 @@ export class SystemClock implements Clock {
    */
   setTimer(delayMs: number, callback: () => void): CancelTimer {
     if (delayMs > DELAY_MS_MAX) return this.#setLongTimer(delayMs, callback);
+    // Node.js 22 prints a warning for a negative delay.
+    if (delayMs < 0) return this.setTimer(0, callback);
     const timer = realTimers.setTimeout(() => {
       this.#timers.delete(timer);
       callback();

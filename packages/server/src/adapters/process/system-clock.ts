@@ -22,7 +22,8 @@ export const systemClock: Clock = {
   wallMs,
   suspendedMs: () => suspensions.totalMs(),
   setTimer: (delayMs, callback) => {
-    const timer = setTimeout(callback, delayMs);
+    // Node.js 22 prints a warning for a negative delay.
+    const timer = setTimeout(callback, Math.max(0, delayMs));
     return () => clearTimeout(timer);
   },
   // Runs after the poll phase, when all socket input of this turn has been processed.
