@@ -243,7 +243,13 @@ export { readLargeCommits, writeLargeCommits } from './watch/watch-codec.ts';
 export type { LargeCommit } from './watch/watch-protocol.ts';
 export { floorReasons, isCaughtUp, LARGE_COMMITS_MAX } from './watch/watch-protocol.ts';
 export type { Restriction } from './errors/restriction.ts';
-export { ACCESS_DENIED, isRefusedCall, NO_DURABILITY, restrictionOf } from './errors/restriction.ts';
+export {
+  ACCESS_DENIED,
+  explainRestriction,
+  isRefusedCall,
+  NO_DURABILITY,
+  restrictionOf,
+} from './errors/restriction.ts';
 export type { SystemError } from './errors/system-error.ts';
 export { nameSystemError } from './errors/system-error.ts';
 export { pluralize } from './text/pluralize.ts';

@@ -6,7 +6,7 @@ import { constants } from 'node:os';
 import path from 'node:path';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
 import { readDuration } from '@kvorum/common';
-import { isRefusedCall, nameSystemError, restrictionOf } from '@kvorum/common/internal';
+import { explainRestriction, isRefusedCall } from '@kvorum/common/internal';
 import { finishRotation, startRotation } from './authority.ts';
 import { inDays, NODE_DAYS } from './certificates.ts';
 import type { IssuedHost } from './directory.ts';
@@ -51,15 +51,9 @@ export async function main(argv: readonly string[]): Promise<number> {
       return 4;
     }
     if (!(error instanceof SetupError || isRefusedCall(error))) throw error;
-    process.stderr.write(`error: ${explain(error)}\n`);
+    process.stderr.write(`error: ${explainRestriction(error, constants.errno, statfsSync)}\n`);
     return 1;
   }
-}
-
-function explain(error: NodeJS.ErrnoException): string {
-  const { message } = nameSystemError(error, constants.errno);
-  const restriction = restrictionOf(error, constants.errno, statfsSync);
-  return restriction === undefined ? message : `${restriction.cause} (${message}); ${restriction.remedy}`;
 }
 
 function createProgram(): Command {

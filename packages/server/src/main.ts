@@ -26,12 +26,15 @@ export async function main(): Promise<void> {
   } else {
     catchSignals();
     if (subcommand === 'embedded') {
-      const { prepareEmbedding } = await import('./embedded/main.ts');
-      await prepareEmbedding(process.argv.slice(3));
-    }
-    // Importing server-start.ts parses the flags, and importing server.ts starts the server.
-    await import('./process/server-start.ts');
-    startStorageThreadEarly();
-    await import('./wiring/server.ts');
+      const { startEmbedded } = await import('./embedded/main.ts');
+      await startEmbedded(process.argv.slice(3), loadServer);
+    } else await loadServer();
   }
+}
+
+async function loadServer(): Promise<void> {
+  // Importing server-start.ts parses the flags, and importing server.ts starts the server.
+  await import('./process/server-start.ts');
+  startStorageThreadEarly();
+  await import('./wiring/server.ts');
 }

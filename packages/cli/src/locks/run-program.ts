@@ -11,6 +11,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { closeSync, constants, openSync } from 'node:fs';
 import type { Readable } from 'node:stream';
+import { isRefusedCall } from '@kvorum/common/internal';
 import { exitStatus } from '../process/exit-status.ts';
 import { fileFault } from '../process/file-fault.ts';
 import type { Environment } from '../text/style.ts';
@@ -34,8 +35,16 @@ export interface ProgramOptions extends SupervisorOptions {
 }
 
 /** Returns the exit status as a shell would report it. */
-export function runProgram(program: readonly string[], options: ProgramOptions): Promise<number> {
-  const supervisor = new Supervisor(options);
+export async function runProgram(program: readonly string[], options: ProgramOptions): Promise<number> {
+  let supervisor: Supervisor;
+  try {
+    supervisor = new Supervisor(options);
+  } catch (error) {
+    // The supervisor starts processes too.
+    if (!isRefusedCall(error)) throw error;
+    options.output.notice(`cannot run a program: ${fileFault(error)}`);
+    return exitStatus.notExecutable;
+  }
   return trackProgram(run(program, supervisor, options)).finally(() => supervisor.close());
 }
 

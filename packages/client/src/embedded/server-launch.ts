@@ -37,7 +37,10 @@ export class ServerLaunch {
   #reports = '';
   #lastOutput = '';
 
-  static async start({ path: directory, isTemporary, user }: Directory, { args: nodeArgs, packed }: ServerProgram): Promise<ServerLaunch> {
+  static async start(
+    { path: directory, isTemporary, user }: Directory,
+    { args: nodeArgs, packed }: ServerProgram,
+  ): Promise<ServerLaunch> {
     const flags = ['--data-dir', directory, ...(isTemporary ? ['--temporary'] : [])];
     const [program = '', ...args] = [...launcher(), process.execPath, ...nodeArgs, 'embedded', ...flags];
     const isPassed = (name: string): boolean =>
@@ -99,7 +102,10 @@ export class ServerLaunch {
     const report = this.#reportOf('failed');
     if (report?.type === 'failed') return new KvorumError(report.code, report.message);
     const output = this.#lastOutput.trim();
-    return startError(this.#directory, output === '' ? 'has exited' : `has exited after it wrote ${JSON.stringify(output)}`);
+    return startError(
+      this.#directory,
+      output === '' ? 'has exited' : `has exited after it wrote ${JSON.stringify(output)}`,
+    );
   }
 
   #reportOf(type: Report['type']): Report | undefined {

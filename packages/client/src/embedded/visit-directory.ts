@@ -2,8 +2,10 @@
  * Gives Kvorum's commands a client of a directory. Unlike `open`, this never creates a store, and never finalizes one,
  * so the application's release can still open it.
  */
+import { statfsSync } from 'node:fs';
+import { constants } from 'node:os';
 import { KvorumError } from '@kvorum/common';
-import { EMBEDDED_ADDRESS, hideTokens } from '@kvorum/common/internal';
+import { EMBEDDED_ADDRESS, hideTokens, restrictionOf } from '@kvorum/common/internal';
 import { SocketRefused } from '../adapters/dial-trouble.ts';
 import type { Client, ConnectOptions } from '../client/client.ts';
 import { settingsOf } from '../client/connect.ts';
@@ -50,6 +52,9 @@ function existingDirectory(path: string): Directory {
     if (holdsStore(path)) return { path, isTemporary: false, user: ownerToActAs(path) };
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
+    const restriction = code === 'EACCES' ? undefined : restrictionOf(error as Error, constants.errno, statfsSync);
+    if (restriction !== undefined)
+      throw badRequest(`${shown} cannot be read: ${restriction.cause}; ${restriction.remedy}`);
     throw badRequest(`${shown} cannot be read (${code}); run the command as the user who owns that directory`);
   }
   throw badRequest(

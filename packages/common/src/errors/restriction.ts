@@ -79,6 +79,15 @@ export function restrictionOf(error: RestrictedCall, errnos: object, statfs: Sta
   return BY_CODE[code];
 }
 
+/** The error's message, within the cause and the remedy if it is a restriction. The parameters are those of {@link restrictionOf}. */
+export function explainRestriction(error: RestrictedCall, errnos: object, statfs: StatFs): string {
+  const { code, message } = nameSystemError(error, errnos);
+  const restriction = restrictionOf(error, errnos, statfs);
+  if (restriction === undefined) return message;
+  const detail = code === ACCESS_DENIED ? (error.resource ?? '') : message;
+  return `${restriction.cause}${detail && ` (${detail})`}; ${restriction.remedy}`;
+}
+
 /** Whether a call was refused by the system or by the permission model, and not for a mistake of the program. */
 export function isRefusedCall(error: unknown): error is Error & RestrictedCall {
   return error instanceof Error && ('syscall' in error || ('code' in error && error.code === ACCESS_DENIED));

@@ -13,6 +13,7 @@ import { isOutOfDescriptors } from '../adapters/storage/descriptors.ts';
 import { hasNodeRecords, readDataFormat } from '../adapters/storage/format-file.ts';
 import { holdsLmdbFiles } from '../adapters/storage/lmdb-directory.ts';
 import type { RunFolder } from '../adapters/storage/run-folder.ts';
+import { restrictionBehind } from '../adapters/storage/system-error.ts';
 
 /** What a first start writes before FORMAT. */
 const FIRST_FILES = /^(?:LOCK(?:\.\d+\..+)?|FORMAT\.new)$/;
@@ -69,7 +70,11 @@ function list(directory: string): string[] {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'ENOTDIR') throw unusable(directory, 'it is a file; name a directory');
     if (isOutOfDescriptors(error)) throw error;
-    throw unusable(directory, `it cannot be read (${code}); name a directory that this user may read and write`);
+    const cause = restrictionBehind(error)?.cause ?? code;
+    throw unusable(
+      directory,
+      `it cannot be read (${cause}); run the program as its owner, or name a directory that this user may read and write`,
+    );
   }
 }
 

@@ -51,23 +51,24 @@ const OTHER_TEMPORARY_FOLDER =
 const STANDARD_OUTPUT = 1;
 const OPTIONS = { 'data-dir': { type: 'string' }, temporary: { type: 'boolean' } } as const;
 
-/** Claims the directory, and sets the flags with which the server then starts. Ends the process if that fails. */
-export async function prepareEmbedding(args: string[]): Promise<void> {
+/** Claims the directory, sets the server's flags, and loads the server. Ends the process if that fails. */
+export async function startEmbedded(args: string[], loadServer: () => Promise<void>): Promise<void> {
   ignoreSignals(APPLICATION_SIGNALS);
   try {
     closeInheritedDescriptors();
     const { 'data-dir': directory, temporary = false } = parseArgs({ args, options: OPTIONS }).values;
     if (directory === undefined) throw new Error('only open() from kvorum/local starts an embedded server');
-    await prepare(directory, temporary);
+    await start(directory, temporary, loadServer);
   } catch (error) {
     reportFailure(explainError(error as Error), error, args.includes('--temporary'));
     process.exit(1);
   }
 }
 
-async function prepare(given: string, isTemporary: boolean): Promise<void> {
+async function start(given: string, isTemporary: boolean, loadServer: () => Promise<void>): Promise<void> {
   let onServing: (service: Service) => void;
   const serving = new Promise<Service>((resolve) => (onServing = resolve));
+  let isLoaded = false;
   let hasStarted = false;
   let isRestarting = false;
   // A start is not interrupted, because its storage thread could create a removed directory again.
@@ -77,6 +78,7 @@ async function prepare(given: string, isTemporary: boolean): Promise<void> {
   const holds = new Holds(firstHold(), stopIfReleased);
   const directory = claimForEmbedding(given);
   process.on('exit', () => {
+    if (!isLoaded) directory.markStartFailed();
     directory.release();
     // While it is held, an opener starts the server again.
     if (isTemporary && holds.areReleased) rmSync(directory.path, { recursive: true, force: true, maxRetries: 3 });
@@ -86,11 +88,7 @@ async function prepare(given: string, isTemporary: boolean): Promise<void> {
     if (request.type === 'hold' && !holds.add(socket)) sendLine(socket, { isEnding: true } satisfies Ending);
     else void serving.then((service) => service.serve(socket, request));
   });
-  const gateFiles = await gate.open(directory.runFolder).catch((error: unknown) => {
-    directory.markStartFailed();
-    throw error;
-  });
-  const filesForOpeners = [path.join(directory.path, 'LOCK'), ...gateFiles];
+  const filesForOpeners = [path.join(directory.path, 'LOCK'), ...(await gate.open(directory.runFolder))];
   await checkIsOneNode(directory.path);
   makeDataPrivate(directory.path);
   report({ type: 'claimed' });
@@ -120,6 +118,8 @@ async function prepare(given: string, isTemporary: boolean): Promise<void> {
     },
     onFailure: ({ message }, cause) => reportFailure(message, cause, isTemporary),
   });
+  await loadServer();
+  isLoaded = true;
 }
 
 function firstHold(): Socket {
@@ -137,7 +137,9 @@ function reportFailure(message: string, cause: unknown, isTemporary: boolean): v
   // The caller of `open` has no flags.
   const told = isTemporary
     ? message.replace(/(?:choose another|move the whole .*) --data-dir/, OTHER_TEMPORARY_FOLDER)
-    : message.replace('another --data-dir', 'another directory').replace('name its new place in --data-dir', 'open it there');
+    : message
+        .replace('another --data-dir', 'another directory')
+        .replace('name its new place in --data-dir', 'open it there');
   report({ type: 'failed', code: codeOf(cause), message: told + remedy });
 }
 

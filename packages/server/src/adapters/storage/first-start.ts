@@ -51,7 +51,10 @@ function storageFilesIn(directory: string): string[] {
   const names = readdirSync(directory);
   const present = (wanted: string[]): string[] =>
     wanted.filter((name) => names.includes(name)).map((name) => path.join(directory, name));
-  return [...present(PARTS).flatMap((part) => [...readdirSync(part).map((name) => path.join(part, name)), part]), ...present(FILES)];
+  return [
+    ...present(PARTS).flatMap((part) => [...readdirSync(part).map((name) => path.join(part, name)), part]),
+    ...present(FILES),
+  ];
 }
 
 function attempt<Result>(action: () => Result): Result | undefined {

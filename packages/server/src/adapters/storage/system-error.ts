@@ -1,7 +1,7 @@
 import { statfsSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Restriction, SystemError } from '@kvorum/common/internal';
-import { nameSystemError, restrictionOf } from '@kvorum/common/internal';
+import { explainRestriction, nameSystemError, restrictionOf } from '@kvorum/common/internal';
 
 /**
  * The code and message of a failed system call. Use it instead of `error.code` for EDQUOT and ESTALE, which Node.js may
@@ -18,9 +18,7 @@ export function restrictionBehind(error: unknown): Restriction | undefined {
 
 /** The error's message, with the cause and the remedy if the environment has restricted a call. */
 export function explainError(error: Error): string {
-  const restriction = restrictionBehind(error);
-  const { message } = systemErrorOf(error);
-  return restriction === undefined ? message : `${restriction.cause} (${message}); ${restriction.remedy}`;
+  return explainRestriction(error, constants.errno, statfsSync);
 }
 
 export function isOutOfSpace(error: unknown): boolean {

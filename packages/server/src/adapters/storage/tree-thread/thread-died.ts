@@ -29,8 +29,6 @@ function explain(reason: unknown): { cause: string; remedy: string } {
         cause: `could not start (${message})`,
         remedy: 'Raise the limits on open files and threads (ulimit -n, ulimit -u), and start again',
       };
-    case 'ERR_ACCESS_DENIED':
-      return { cause: 'is forbidden by the permission model of Node.js', remedy: 'Start Node.js with --allow-worker' };
     case 'ENOENT':
       return {
         cause: `could not start (${message})`,
