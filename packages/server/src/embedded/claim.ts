@@ -32,7 +32,8 @@ export function claimForEmbedding(directory: string): ClaimedDirectory {
     const claimed = claimIgnoredDirectory(directory);
     return {
       ...claimed,
-      path: realpathSync.native(directory),
+      // The native call fails on some volumes of Windows, such as RAM disks.
+      path: realpathSync(directory),
       id: directoryIdOf(statSync(directory, { bigint: true })),
     };
   } catch (error) {

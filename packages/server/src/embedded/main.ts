@@ -9,6 +9,7 @@ import { rmSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import type { ErrorCode } from '@kvorum/common';
 import { InvalidSettings, KvorumError } from '@kvorum/common';
 import type { Ending, Report } from '@kvorum/common/internal';
@@ -81,7 +82,8 @@ async function start(given: string, isTemporary: boolean, loadServer: () => Prom
     if (!isLoaded) directory.markStartFailed();
     directory.release();
     // While it is held, an opener starts the server again.
-    if (isTemporary && holds.areReleased) rmSync(directory.path, { recursive: true, force: true, maxRetries: 3 });
+    if (isTemporary && holds.areReleased)
+      retryIfHeldSync(() => rmSync(directory.path, { recursive: true, force: true }));
   });
   const gate = new Gate(directory.id, (socket, request) => {
     // This opener waits until the process has ended, and then starts another.

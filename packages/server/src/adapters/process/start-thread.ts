@@ -30,6 +30,8 @@ export function startThread(name: string, program: string, youngGenerationMib: n
 }
 
 export function hasWorkingDirectory(): boolean {
+  // Windows does not let anybody remove it, and the native call fails on some of its volumes.
+  if (process.platform === 'win32') return true;
   try {
     // `process.cwd` answers from a cache.
     realpathSync.native('.');
