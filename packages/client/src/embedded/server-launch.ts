@@ -12,6 +12,7 @@ import type { Readable, Writable } from 'node:stream';
 import { KvorumError } from '@kvorum/common';
 import type { Report } from '@kvorum/common/internal';
 import { FIRST_HOLD_DESCRIPTOR, restrictionOf } from '@kvorum/common/internal';
+import { backgroundClock, delay } from '../adapters/system-clock.ts';
 import type { Directory } from './directory.ts';
 import type { ServerProgram } from './server-program.ts';
 import { PACKED_DESCRIPTOR } from './server-program.ts';
@@ -22,6 +23,8 @@ const APPLICATION_VARIABLE = /^(?:KVORUM_|NODE_|UV_|WATCH_REPORT_DEPENDENCIES$)/
 const SYSTEM_VARIABLES = ['PATH', 'LD_LIBRARY_PATH', 'TZ'];
 const LAST_OUTPUT_LENGTH = 1000;
 const CHECK_MACHINE = "check the machine's memory and limits, and that kvorum is installed completely";
+/** Node.js never finishes its own start if the system refuses it a thread. */
+const CLAIM_MS_MAX = 60_000;
 const SHELL = '/bin/sh';
 const NODE_LAUNCHER = `
   const [program, ...args] = process.argv.slice(1);
@@ -77,10 +80,32 @@ export class ServerLaunch {
     });
   }
 
-  /** Resolves with whether the server has locked the directory. */
-  async hasClaimed(): Promise<boolean> {
-    await Promise.race([this.#reported, this.#ended]);
-    return this.#reportOf('claimed') !== undefined;
+  /** Resolves with whether the server has locked the directory. Kills a server that hangs before that, and rejects. */
+  async hasClaimed(timeoutMs = CLAIM_MS_MAX): Promise<boolean> {
+    let hasTimedOut = false;
+    await new Promise<void>((resolve) => {
+      const cancel = backgroundClock.setTimer(timeoutMs, () => {
+        hasTimedOut = true;
+        // If this process was paused, a report may be waiting.
+        void delay(1).then(resolve);
+      });
+      void Promise.race([this.#reported, this.#ended]).then(cancel).then(resolve);
+    });
+    if (!hasTimedOut || this.#reports !== '') return this.#reportOf('claimed') !== undefined;
+    this.#kill();
+    const advice = "check its disk, and the limit on processes and threads (ulimit -u, or the container's pids limit)";
+    throw startError(this.#directory, `has not started within ${timeoutMs / 1000} s`, advice);
+  }
+
+  /** A server that the shell has launched is in the shell's process group. Any other ends once it finds no hold. */
+  #kill(): void {
+    try {
+      process.kill(-Number(this.#child.pid), 'SIGKILL');
+    } catch {
+      // The group has ended, or the system has no process groups.
+    }
+    this.release();
+    this.detach();
   }
 
   /** Ends the hold that the server has inherited. */

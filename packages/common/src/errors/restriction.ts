@@ -79,7 +79,7 @@ export function restrictionOf(error: RestrictedCall, errnos: object, statfs: Sta
   return BY_CODE[code];
 }
 
-/** The error's message, within the cause and the remedy if it is a restriction. The parameters are those of {@link restrictionOf}. */
+/** The error's message, with the cause and the remedy of {@link restrictionOf} if it has them. */
 export function explainRestriction(error: RestrictedCall, errnos: object, statfs: StatFs): string {
   const { code, message } = nameSystemError(error, errnos);
   const restriction = restrictionOf(error, errnos, statfs);
