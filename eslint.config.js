@@ -197,7 +197,8 @@ export default tseslint.config(
         {
           patterns: [
             {
-              regex: '^@kvorum/(?!common(/internal)?$|client/(text|held-files)/internal$)|^\\.\\./\\.\\./wiring/',
+              regex:
+                '^@kvorum/(?!common(/internal)?$|client/(text|held-files|open-file)/internal$)|^\\.\\./\\.\\./wiring/',
               message: 'See "Who may import whom" in CONTRIBUTING.md.',
             },
           ],

@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs/promises';
 import path from 'node:path';
 import { retryIfHeld } from './held-files.ts';
+import { openFile } from './open-file.ts';
 
 /** Leaves room for the suffix within the 255 bytes of a file name. */
 const STEM_CHARACTERS_MAX = 50;
@@ -27,10 +28,11 @@ export async function writeNewFile(
   const stem = [...path.basename(file)].slice(0, STEM_CHARACTERS_MAX).join('');
   // Not path.join, which would resolve ".." without regard to symbolic links.
   const part = `${directory}${path.sep}${stem}.part-${randomBytes(8).toString('hex')}`;
-  const handle = await fs.open(part, 'wx', 0o600);
+  const handle = await openFile(part, 'wx', 0o600);
   try {
     try {
-      await fs.writeFile(handle, chunks, { signal });
+      // Under Yarn's Plug'n'Play, `writeFile` takes no iterable.
+      for await (const chunk of chunks) await fs.writeFile(handle, chunk, { signal });
       await handle.sync();
     } finally {
       await handle.close();
@@ -71,13 +73,13 @@ function remove(file: string): Promise<void> {
 /** Windows cannot sync a directory, but makes a name durable with its file, if that is open for writing. */
 async function syncName(file: string): Promise<void> {
   if (process.platform !== 'win32') return syncDirectory(path.dirname(file));
-  const handle = await retryIfHeld(() => fs.open(file, 'r+'));
+  const handle = await retryIfHeld(() => openFile(file, 'r+'));
   await handle.sync().finally(() => handle.close());
 }
 
 async function syncDirectory(directory: string): Promise<void> {
   try {
-    const handle = await fs.open(directory, 'r');
+    const handle = await openFile(directory, 'r');
     await handle.sync().finally(() => handle.close());
   } catch (error) {
     if (!CANNOT_SYNC_DIRECTORY.has((error as NodeJS.ErrnoException).code ?? '')) throw error;

@@ -1,8 +1,9 @@
 /** The calls of Node.js on which storage-files.ts is built. By default they run in the thread pool of libuv. */
 import type { Stats } from 'node:fs';
 import { close, write } from 'node:fs';
-import { open, readdir, rename, stat, truncate, unlink } from 'node:fs/promises';
+import { readdir, rename, stat, truncate, unlink } from 'node:fs/promises';
 import { retryIfHeld } from '@kvorum/client/held-files/internal';
+import { openFile } from '@kvorum/client/open-file/internal';
 
 /** The subset of `FileHandle` that storage uses. */
 export interface OpenFile {
@@ -42,7 +43,7 @@ export function outlastingHolds(calls: FileCalls): FileCalls {
 }
 
 export const pooledCalls: FileCalls = {
-  open,
+  open: openFile,
   readdir,
   rename,
   stat,
