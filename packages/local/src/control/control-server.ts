@@ -60,7 +60,7 @@ export async function startControlServer(cluster: LocalCluster, client: Client):
     answer(request, response).catch(() => response.destroy());
   });
   server.maxConnections = CONNECTIONS_MAX;
-  await once(server.listen(0, HOST), 'listening');
+  await once(server.listen({ host: HOST, port: 0, exclusive: true }), 'listening');
   const { port } = server.address() as AddressInfo;
   return {
     link: `http://${HOST}:${port}/ui/#${TOKEN_PARAMETER}=${token}`,

@@ -133,7 +133,7 @@ export async function openRedisPort(at: Address, dependencies: RedisPortDependen
   };
   const server = createServer({ allowHalfOpen: true, noDelay: true, ...keepAlive }, accept);
   const listen = async (host: string, port: number): Promise<void> => {
-    server.listen(port, host, BACKLOG);
+    server.listen({ host, port, backlog: BACKLOG, exclusive: true });
     await once(server, 'listening');
   };
   await listen(at.host, at.port).catch((cause: NodeJS.ErrnoException) => {

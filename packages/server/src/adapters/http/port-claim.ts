@@ -42,14 +42,17 @@ export async function claimPort(at: Address): Promise<PortClaim> {
   };
 }
 
-/** Listens at an address, or takes over the port of another server. */
+/**
+ * Listens at an address, or takes over the port of another server. In a worker of `node:cluster`, as under PM2, the port
+ * must be exclusive: the primary would share it among nodes, and strand a connection that arrives between two listens.
+ */
 export function startListening(server: Server, at: Address | Server): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject).once('listening', () => {
       server.off('error', reject);
       resolve();
     });
-    if ('port' in at) server.listen(at.port, at.host, BACKLOG);
+    if ('port' in at) server.listen({ host: at.host, port: at.port, backlog: BACKLOG, exclusive: true });
     else server.listen(at, BACKLOG);
   });
 }
