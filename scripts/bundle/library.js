@@ -10,10 +10,17 @@ import { fromRoot, writeBundle } from './write-bundle.js';
 /** Removes the `require` calls for the optional native add-ons of `ws`. */
 const define = { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' };
 
-/** Both formats import one copy of the packed server. */
+/**
+ * Both formats import one copy of the packed server. That import is static, because esbuild's code splitting loses the
+ * named exports of a CommonJS file that is imported dynamically.
+ */
 const SHARE_PACKED_SERVER = {
   name: 'share-packed-server',
-  resolveId: { filter: { id: /^\.\/packed-server\.js$/ }, handler: () => ({ id: `./${PACKED_FILE}`, external: true }) },
+  load: {
+    filter: { id: /[\\/]packed-server\.js$/ },
+    handler: () => `export { PACKED_SERVER } from './${PACKED_FILE}';`,
+  },
+  resolveId: { filter: { id: new RegExp(PACKED_FILE) }, handler: (id) => ({ id, external: true }) },
 };
 
 export async function bundleLibrary(folder, entries, dir, external = []) {

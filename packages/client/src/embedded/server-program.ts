@@ -48,6 +48,7 @@ export async function findServerProgram({ importPackedServer }: Directory): Prom
 function otherRuntime(): string | undefined {
   const runtime = Object.entries(OTHER_RUNTIMES).find(([key]) => key in process.versions)?.[1];
   if (runtime !== undefined) return runtime;
+  if ('__nexe' in process) return 'an executable of nexe';
   // Not imported, because the other runtimes and some bundlers do not know this module.
   return process.getBuiltinModule('node:sea').isSea() ? 'a single executable application' : undefined;
 }
