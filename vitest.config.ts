@@ -86,7 +86,7 @@ const downloading = [
   // The first test that needs a release waits for its build.
   { name: 'upgrade', include: filesIn('upgrade'), maxWorkers: 2, testTimeout: 900_000, sequence: { groupOrder: 2 } },
   // Packing writes into the checkout.
-  { name: 'install', include: filesIn('install'), maxWorkers: 1, sequence: { groupOrder: 3 } },
+  { name: 'install', include: filesIn('install/**'), maxWorkers: 1, sequence: { groupOrder: 3 } },
 ];
 const forDownloads = { env: NODE_EXTRA_CA_CERTS === undefined ? {} : { NODE_EXTRA_CA_CERTS }, hookTimeout: 900_000 };
 

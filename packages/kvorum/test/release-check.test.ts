@@ -64,10 +64,11 @@ describe.runIf(existsSync(path.join(root, '.git')))('the rules cover what the te
 
   it('the manual', () => {
     const readers = filesWith("(README|CHANGELOG)\\.md|(['`]|\\.\\./)(benchmarks|docs|examples|site)/");
-    // The first three and the last have rules of their own. The others read simulations/examples.
+    // The first four and the last have rules of their own. The others read simulations/examples.
     expect(readers.filter((file) => !MANUAL_TESTS.test(file))).toEqual([
       'packages/kvorum/test/install/every-package.ts',
       'packages/kvorum/test/install/installed-package.ts',
+      'packages/kvorum/test/install/platforms/package-managers.release.test.ts',
       'packages/redis/test/exclusive/bad-machine/http-activity.ts',
       'simulations/test/levels/example.test.ts',
       'simulations/test/levels/run-levels-file.release.test.ts',

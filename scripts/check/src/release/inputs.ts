@@ -27,6 +27,8 @@ const RULES: readonly { readonly files: RegExp; readonly checks: RegExp }[] = [
   { files: /\.md$|^(?:benchmarks|docs|examples|site)\//, checks: MANUAL_TESTS },
   // The tarballs contain these.
   { files: /^packages\/[^/]+\/README\.md$/, checks: /^packages\/kvorum\/test\/install\// },
+  // Each package manager runs the first program of this page.
+  { files: /^README\.md$/, checks: /\/package-managers\.release\./ },
   // The tests take the configurations of proxies from this page.
   { files: /^docs\/operations\/network\.md$/, checks: /\/(?:bad-machine|proxies|sentinel)\.release\./ },
   // The exhaustive search uses these helpers.
