@@ -10,6 +10,8 @@ import { minifySync, parseSync, Visitor } from 'rolldown/utils';
 
 export const MINIFY_OPTIONS = { compress: false, mangle: { keepNames: true }, codegen: { removeWhitespace: false } };
 const NEEDLESS_SPACE = /\t+|(?<=[,:;=&|(){}[\]<>?]) | (?=[:=&|(){}[\]<>?])/g;
+/** Inside a list, and before a closing bracket. No statement begins there. */
+const NEEDLESS_BREAK = /(?<=[,[(])\n|\n(?=[}\])])/g;
 
 /** Compresses a text that is seldom read. The highest level of Brotli would take much longer. */
 export function compress(text) {
@@ -44,8 +46,10 @@ function withoutSpaces(name, code) {
   for (const { start, end } of literals) {
     // The visitor meets the literal of a shorthand twice.
     if (start < position) continue;
-    result += code.slice(position, start).replaceAll(NEEDLESS_SPACE, '') + code.slice(start, end);
+    result += tightened(code.slice(position, start)) + code.slice(start, end);
     position = end;
   }
-  return result + code.slice(position).replaceAll(NEEDLESS_SPACE, '');
+  return result + tightened(code.slice(position));
 }
+
+const tightened = (code) => code.replaceAll(NEEDLESS_SPACE, '').replaceAll(NEEDLESS_BREAK, '');
