@@ -17,7 +17,7 @@ describe('the members of a client', () => {
   const WITHOUT_KEYS = 'lease leases session servers layout connected leaderOf status ready outsideTransaction';
   const REFUSED = 'backup restore verify inspect cluster tokens';
   const INTERNAL = `constructor owningNamespace leaseIn catchUp context scanWhole surveyClients scrubNodes recordBackup restoreMarks
-    accessToken`;
+    accessToken redisEndpoint`;
 
   it('are each confined, without keys, or refused', () => {
     const members = [client, Object.getPrototypeOf(client)].flatMap((each) => Object.getOwnPropertyNames(each));
