@@ -3,8 +3,8 @@
  *
  * - The socket `lock` listens. Every container that mounts the directory can connect to it.
  * - On Windows, macOS and the BSDs, the file `held` is open exclusively. That needs no socket, and no short path.
- * - On Linux, if the socket or `flock` is missing, an abstract socket listens, and the file `abstract` says so. It needs
- *   nothing of the file system, but reaches only one network namespace.
+ * - On Linux, if the socket or `flock` is missing, an abstract socket listens, and the file `abstract` says so. It
+ *   needs nothing of the file system, but reaches only one network namespace.
  */
 import { closeSync, existsSync, openSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:net';

@@ -1,4 +1,4 @@
-/** The locks on files and directories that Node.js can reach. Each ends with its descriptor, and so with its process. */
+/** The locks on files and directories that Node.js can reach. Each ends with its descriptor or its process. */
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
 import { isOutOfDescriptors } from './descriptors.ts';
