@@ -1,6 +1,6 @@
 /**
- * Builds the playground as one compressed HTML file, whose content security policy allows no request. Its worker is a string in
- * its script.
+ * Builds the playground as one compressed HTML file, whose content security policy allows no request. Its worker is
+ * a string in its script.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';

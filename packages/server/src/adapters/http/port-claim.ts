@@ -43,8 +43,8 @@ export async function claimPort(at: Address): Promise<PortClaim> {
 }
 
 /**
- * Listens at an address, or takes over the port of another server. In a worker of `node:cluster`, as under PM2, the port
- * must be exclusive: the primary would share it among nodes, and strand a connection that arrives between two listens.
+ * Listens at an address, or takes over the port of another server. In a worker of `node:cluster`, as under PM2, the
+ * port must be exclusive: the primary would share it among nodes, and strand a connection between two listens.
  */
 export function startListening(server: Server, at: Address | Server): Promise<void> {
   return new Promise((resolve, reject) => {
