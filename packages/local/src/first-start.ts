@@ -1,6 +1,7 @@
 /** Removes the directory of a first start that has failed before its cluster was formed. */
 import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import { runningOwner } from '@kvorum/server';
 import { noteMissingDirectories } from '@kvorum/server/internal';
 import { NODE_FOLDERS } from './folders.ts';
@@ -16,7 +17,7 @@ export function noteFirstStart(directory: string): () => void {
       const mayHoldData = folders.every((folder) => existsSync(path.join(folder, 'FORMAT')));
       // Another run may have begun at the same moment.
       if (mayHoldData || folders.some((folder) => runningOwner(folder) !== undefined)) return;
-      for (const folder of folders) rmSync(folder, { recursive: true, force: true });
+      for (const folder of folders) retryIfHeldSync(() => rmSync(folder, { recursive: true, force: true }));
       removeDirectories();
     } catch {
       // The next start accepts what is left.

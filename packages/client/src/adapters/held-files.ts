@@ -46,6 +46,11 @@ export function retryIfHeldSync<Result>(operation: () => Result, waitMsMax?: num
   }
 }
 
+export function mayBeHeld(error: unknown): boolean {
+  const { code = '', syscall = '' } = error as NodeJS.ErrnoException;
+  return HELD_CODES.includes(code) && !SYNC_CALLS.includes(syscall);
+}
+
 export function blockFor(durationMs: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)), 0, 0, durationMs);
 }
@@ -62,8 +67,7 @@ function* pausesWithin(
 
 /** Throws the error unless the operation may be tried again. */
 function nextPause(pauses: Iterator<number, undefined>, error: unknown): number {
-  const { code = '', syscall = '' } = error as NodeJS.ErrnoException;
-  const pauseMs = HELD_CODES.includes(code) && !SYNC_CALLS.includes(syscall) ? pauses.next().value : undefined;
+  const pauseMs = mayBeHeld(error) ? pauses.next().value : undefined;
   if (pauseMs === undefined) throw error;
   return pauseMs;
 }

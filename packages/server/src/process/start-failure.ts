@@ -2,6 +2,7 @@
  * Explains why the server cannot start or continue, in a message that includes the remedy. Only an unexpected error has
  * a stack, in a separate field.
  */
+import { mayBeHeld } from '@kvorum/client/held-files/internal';
 import type { Address, LogFields } from '@kvorum/common';
 import { formatAddress, InvalidSettings } from '@kvorum/common';
 import { DirectoryInUse, DirectoryUnusable } from '../adapters/storage/data-directory.ts';
@@ -71,8 +72,11 @@ export function describeStorageFailure(error: Error, directory: string, flags: L
     const { message } = describeFailure(error, flags);
     return { message: `${message}. The data in ${directory} is intact (${error.message})` };
   }
+  const remedy = mayBeHeld(error)
+    ? 'Give this user access to the directory, and exclude it from programs that hold files, such as a virus scanner'
+    : 'Free disk space, or replace the disk and copy the data directory to it';
   return {
-    message: `a write to ${directory} failed: ${systemErrorOf(error).message}${describeFreeSpace(directory)}; every acknowledged write is on disk. Free disk space, or replace the disk and copy the data directory to it, then start again`,
+    message: `a write to ${directory} failed: ${systemErrorOf(error).message}${describeFreeSpace(directory)}; every acknowledged write is on disk. ${remedy}, then start again`,
   };
 }
 

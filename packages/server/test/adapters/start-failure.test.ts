@@ -137,6 +137,10 @@ describe('the message for a failed storage write', () => {
     expect(message).not.toMatch(/disk|room|repair/);
   });
 
+  it('blames a rename that stays refused on a permission or a virus scanner', () => {
+    expect(messageOf(systemError('EPERM', 'rename'))).toMatch(/Give this user access .* virus scanner, then start/);
+  });
+
   it('advises replacing the disk after EIO', () => {
     expect(messageOf(systemError('EIO', 'write'))).toMatch(/^a write to \/data failed: EIO.*replace the disk/);
   });
