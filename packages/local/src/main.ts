@@ -73,12 +73,14 @@ async function run(flags: Flags, mode: Mode, signal: AbortSignal): Promise<numbe
   };
   const undoFirstStart = noteFirstStart(directory);
   let cluster: LocalCluster | undefined;
+  let hasStarted = false;
   try {
     makeDirectory(directory);
     hideFromGit(directory);
     const wantsSingleLeader = redisPort !== undefined && !hasCluster(directory);
     cluster = await LocalCluster.start(directory, { firstPort, redisPort, onNotice, signal });
     await cluster.ready();
+    hasStarted = true;
     if (wantsSingleLeader) await setSingleLeader(cluster, signal);
     spinner?.success(`The servers listen on ${cluster.addresses.join(', ')}; their data and logs are in ${directory}`);
     return await Promise.race([serve(cluster, flags, mode, signal), abandonSession(signal)]);
@@ -93,7 +95,7 @@ async function run(flags: Flags, mode: Mode, signal: AbortSignal): Promise<numbe
     return 1;
   } finally {
     await stopWithSpinner(cluster, interactive);
-    undoFirstStart();
+    if (!hasStarted) undoFirstStart();
   }
 }
 

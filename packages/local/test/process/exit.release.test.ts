@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { isLinux } from '@kvorum/test-support/servers/platform';
@@ -87,4 +87,14 @@ describe.runIf(isLinux)('kvorum local leaves no server behind', () => {
     expect(await ended).toEqual({ by: 1, left: [] });
     await says('cannot start the cluster');
   });
+});
+
+it.runIf(isLinux)('the first run of kvorum local keeps its data after one node has lost its folder', async () => {
+  const cwd = temporaryDirectory();
+  const { child, says, ended } = startLocal({ cwd });
+  await says('Dashboard:');
+  renameSync(path.join(cwd, '.kvorum/local/n3'), path.join(cwd, 'lost'));
+  child.stdin.end();
+  await ended;
+  expect(existsSync(path.join(cwd, '.kvorum/local/n1/FORMAT'))).toBe(true);
 });
