@@ -59,3 +59,12 @@ test('a directory that a node has used keeps even its new files', () => {
   undo();
   expect(existsSync(path.join(base, 'records/journal-2'))).toBe(true);
 });
+
+test('a part that holds data keeps the files that its server or a copy adds', () => {
+  write('log/segment-1');
+  const undo = noteContents(base);
+  write('log/segment-2', 'FORMAT');
+  const before = listing();
+  undo();
+  expect(listing()).toEqual(before);
+});

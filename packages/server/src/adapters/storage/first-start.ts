@@ -8,6 +8,7 @@
 import { existsSync, readdirSync, rmdirSync, rmSync, unlinkSync } from 'node:fs';
 import path from 'node:path';
 import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
+import { namesIn } from './data-parts.ts';
 
 const PARTS = ['records', 'state', 'log'];
 const FILES = ['SCRUB', 'FORMAT.new', 'FORMAT'];
@@ -32,18 +33,21 @@ export function noteMissingDirectories(directory: string): () => void {
 
 /**
  * Notes the contents of a locked directory. The result removes what a first start has added. It does nothing in a
- * directory that a node has used before, or that cannot be listed. Neither throws.
+ * directory that holds data, or that cannot be listed. Neither throws.
  */
 export function noteContents(directory: string): () => void {
-  const before = attempt(() =>
-    readdirSync(directory).includes('FORMAT') ? undefined : new Set(storageFilesIn(directory)),
-  );
+  const before = attempt(() => (holdsData(directory) ? undefined : new Set(storageFilesIn(directory))));
   if (before === undefined) return () => undefined;
   return () =>
     attempt(() => {
       const added = storageFilesIn(directory).filter((file) => !before.has(file));
       for (const file of added) retryIfHeldSync(() => rmSync(file, { recursive: true, force: true }));
     });
+}
+
+/** Data without FORMAT may be a copy in progress, or a part that another server uses. */
+function holdsData(directory: string): boolean {
+  return namesIn(directory).includes('FORMAT') || PARTS.some((part) => namesIn(path.join(directory, part)).length > 0);
 }
 
 /** A part may have been there as a mount point or a link, so its files are listed too. */
