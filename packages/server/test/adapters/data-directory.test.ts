@@ -288,3 +288,12 @@ it.runIf(isLinux)(
     claimed.release();
   },
 );
+
+it.runIf(isPosix)('names the run folder that another user has left', { tags: 'release' }, () => {
+  const folder = path.join(base, '.run-abc123');
+  chmodSync(base, 0o777);
+  mkdirSync(folder, { mode: 0 });
+  const message = asNobody(() => refusal(base));
+  chmodSync(folder, 0o700);
+  expect(message).toContain(`${folder} is the lock of another user; delete it once`);
+});

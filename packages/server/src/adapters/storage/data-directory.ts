@@ -1,6 +1,7 @@
 /** A node's data directory, which one process owns at a time. Explains why a directory cannot be used. */
 import { closeSync, openSync, realpathSync, statSync } from 'node:fs';
 import path from 'node:path';
+import { isRunFolderName } from '@kvorum/common/internal';
 import { START_BYTES } from './ballast.ts';
 import type { DirectoryLock } from './directory-lock.ts';
 import { DirectoryInUse, isInUse, lockDirectory, lockInSystem, runningOwner } from './directory-lock.ts';
@@ -140,7 +141,13 @@ function describeFault(directory: string, error: NodeJS.ErrnoException): string 
   switch (systemErrorOf(error).code) {
     case 'EACCES':
     case 'EPERM':
-      return unusable(directory, 'no permission to write there', 'make it writable for this user');
+      return error.syscall === 'open' && isRunFolderName(path.basename(error.path ?? ''))
+        ? unusable(
+            directory,
+            `${error.path} is the lock of another user`,
+            "delete it once that user's process has ended",
+          )
+        : unusable(directory, 'no permission to write there', 'make it writable for this user');
     case 'EROFS':
     case 'ENOSPC':
     case 'EDQUOT': {
