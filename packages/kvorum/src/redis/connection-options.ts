@@ -11,5 +11,6 @@ export type RedisConnectionOptions = {
   sentinels?: { host: string; port: number }[];
   password?: string;
   autoResendUnfulfilledCommands: boolean;
+  /** Returns the delay before a reconnection, in milliseconds, and renews the port and the password. */
   retryStrategy: (attempt: number) => number;
 };
