@@ -78,6 +78,18 @@ test.each([
   expect(proxyOf(`https://${host}`, { ...PROXIES, NO_PROXY }) === undefined).toBe(isDirect);
 });
 
-test.each(['socks5://user:secret@proxy.test', 'http://user:secret/@proxy.test'])('%s is refused', (HTTPS_PROXY) => {
+test('a user and a password may be percent-encoded', () => {
+  const HTTPS_PROXY = 'http://office%5Cuser:a%23%25@proxy.test/';
+  expect(proxyOf('https://s3.test', { HTTPS_PROXY })).toBe(HTTPS_PROXY);
+});
+
+test.each([
+  'socks5://user:secret@proxy.test',
+  'http://user:secret/@proxy.test',
+  'http://user:a@secret#@proxy.test',
+  'http://user:12?secret@proxy.test',
+  'http://office\\user:secret@proxy.test',
+  'http://user:secret%@proxy.test',
+])('%s is refused', (HTTPS_PROXY) => {
   expect(() => proxyOf('https://s3.test', { HTTPS_PROXY })).toThrow(/^(?!.*secret).*HTTPS_PROXY must be a URL/);
 });

@@ -16,12 +16,24 @@ export function proxyFor(url: URL, env: Environment): URL | undefined {
   const exceptions = [...ALWAYS_DIRECT, ...proxyVariable(env, 'NO_PROXY').split(/[\s,]+/)];
   if (value === '' || exceptions.some((exception) => covers(exception.toLowerCase(), url))) return undefined;
   const proxy = value.includes('://') ? value : `http://${value}`;
-  if (!/^https?:\/\//i.test(proxy) || !URL.canParse(proxy))
+  if (!isProxyUrl(proxy))
     throw new KvorumError(
       'bad-request',
-      `${name} must be a URL such as http://HOST:PORT; percent-encode a password in it`,
+      `${name} must be a URL such as http://HOST:PORT; percent-encode the user and password in it`,
     );
   return new URL(proxy);
+}
+
+/** A raw "/", "\", "?" or "#" ends the host early, so that a part of the user or password would be dialed. */
+function isProxyUrl(text: string): boolean {
+  try {
+    const { protocol, username, password, pathname, search, hash } = new URL(text);
+    // The agents decode these, and would throw on a raw "%".
+    decodeURIComponent(`${username}:${password}`);
+    return ['http:', 'https:'].includes(protocol) && !`${pathname}${search}${hash}`.includes('@');
+  } catch {
+    return false;
+  }
 }
 
 /** The lower-case name takes precedence, even if its value is empty. */
