@@ -1,6 +1,8 @@
 /**
  * Gets a hold on a directory's server: on the one that runs, or else on a new one. The directory's lock decides among
  * servers that start at the same moment, and the starters of the losers attach to the winner.
+ *
+ * State: the starts in flight. The clients of one thread share a start, so a crash costs one process, not one for each.
  */
 import { KvorumError } from '@kvorum/common';
 import { delay } from '../adapters/system-clock.ts';
@@ -12,6 +14,11 @@ import { findServerProgram } from './server-program.ts';
 
 /** The pauses after failed starts. They cover the moment in which another server claims or releases the directory. */
 const PAUSES_MS = [10, 50, 100, 200, 400, 800];
+/** Global, because a development server that reloads its modules leaves clients of many copies of this library. */
+const STARTS = Symbol.for('kvorum.server-starts');
+
+/** Each start resolves with its failure, or with undefined once the server serves. */
+type Starts = Map<string, Promise<KvorumError | undefined>>;
 
 export async function attach(directory: Directory, redis: boolean): Promise<Hold> {
   let failures = 0;
@@ -21,13 +28,31 @@ export async function attach(directory: Directory, redis: boolean): Promise<Hold
     // The directory was in use by a server that has now made way.
     if (taken === 'ended') failures = 0;
 
-    const started = await start(directory, redis);
+    const started = await startOrJoin(directory, redis);
+    if (started === undefined) continue;
     if (!(started instanceof KvorumError)) return started;
     const pauseMs = PAUSES_MS[failures];
     if (started.code !== 'unavailable' || pauseMs === undefined) throw started;
     failures += 1;
     await delay(pauseMs);
   }
+}
+
+/** Resolves with undefined if another client has started the server. */
+async function startOrJoin(directory: Directory, redis: boolean): Promise<Hold | KvorumError | undefined> {
+  const starts = ((globalThis as { [STARTS]?: Starts })[STARTS] ??= new Map()) as Starts;
+  const key = JSON.stringify([directory.path, directory.user]);
+  const inFlight = starts.get(key);
+  if (inFlight !== undefined) {
+    const failure = await inFlight;
+    return failure && new KvorumError(failure.code, failure.message);
+  }
+  const started = start(directory, redis).finally(() => starts.delete(key));
+  const failure = started.then((outcome) => (outcome instanceof KvorumError ? outcome : undefined));
+  // A rejection reaches the starter through `started`, and perhaps nobody through `failure`.
+  failure.catch(() => undefined);
+  starts.set(key, failure);
+  return started;
 }
 
 async function start(directory: Directory, redis: boolean): Promise<Hold | KvorumError> {
