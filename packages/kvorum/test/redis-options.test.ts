@@ -46,3 +46,9 @@ it('reconnects with the current login, unless the application has set a password
     expect([copy, own]).toMatchObject([login, { port: 1, password: 'own' }]);
   }
 });
+
+it("lets only a worker's commands wait without a limit, as BullMQ requires of a client that it is given", () => {
+  const endpoint = { type: 'directory', login: () => ({ port: 1, password: 'first' }) } as const;
+  expect(ioredisOptions(endpoint, true)).toHaveProperty('maxRetriesPerRequest', null);
+  expect(ioredisOptions(endpoint, false)).not.toHaveProperty('maxRetriesPerRequest');
+});

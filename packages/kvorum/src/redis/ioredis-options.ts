@@ -27,7 +27,7 @@ const FAILOVER = {
   sentinelReconnectStrategy: () => 1000,
 };
 
-export function ioredisOptions(endpoint: RedisEndpoint, resends: boolean): RedisConnectionOptions {
+export function ioredisOptions(endpoint: RedisEndpoint, isWorker: boolean): RedisConnectionOptions {
   const issuedPasswords = new Set<string | undefined>();
   function currentLogin(): Login {
     const login = loginOf(endpoint);
@@ -46,7 +46,9 @@ export function ioredisOptions(endpoint: RedisEndpoint, resends: boolean): Redis
     endpoint.type === 'directory'
       ? { host: LOOPBACK }
       : { ...sentinelOptions(endpoint), sentinelRetryStrategy: retryStrategy };
-  return { ...route, ...currentLogin(), autoResendUnfulfilledCommands: resends, retryStrategy };
+  // BullMQ refuses a worker an ioredis client whose commands give up during an outage.
+  const patience = isWorker ? { maxRetriesPerRequest: null } : {};
+  return { ...route, ...currentLogin(), ...patience, autoResendUnfulfilledCommands: isWorker, retryStrategy };
 }
 
 function loginOf(endpoint: RedisEndpoint): Login {
