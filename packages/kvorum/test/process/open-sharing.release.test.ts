@@ -70,7 +70,10 @@ describe.runIf(isLinux)('sharing', () => {
     expect(serversIn(directory)).toEqual([ownerOf(directory)]);
 
     const ports = readJson(directory, 'PORTS');
-    process.kill(ownerOf(directory), 'SIGKILL');
+    const killed = ownerOf(directory);
+    process.kill(killed, 'SIGKILL');
+    // Acknowledgements from before the kill may still be in the pipes, and would count as progress.
+    await eventually('another server', () => ownerOf(directory) !== killed);
     await Promise.all(openers.map((opener) => opener.progress()));
     expect(readJson(directory, 'PORTS')).toEqual(ports);
 
