@@ -17,3 +17,4 @@ export type {
   Silence,
   Vitals,
 } from './view/cluster-view.ts';
+export type { RedisValueView, ViewerView } from './view/keys-view.ts';

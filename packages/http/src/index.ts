@@ -4,6 +4,7 @@ export { badRequest, HttpError, notFound } from './errors.ts';
 export type { HttpApiOptions } from './http-api.ts';
 export { HttpApi } from './http-api.ts';
 export type { Parameter } from './parameters.ts';
+export { bytes as bytesParameter, integer as integerParameter } from './parameters.ts';
 export type { Headers, Reply } from './reply.ts';
 export { json } from './reply.ts';
 export type { Call, Method, QueryOf, QuerySpec, ResponseSpec, Route } from './route.ts';

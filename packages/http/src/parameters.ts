@@ -31,6 +31,7 @@ export function parsed<Value>(
   return { description, schema: json, parse: (bytes, name) => parse(textOf(bytes), name) };
 }
 
+/** @internal */
 export function bytes(description: string): Parameter<Uint8Array> {
   return { description, schema: schema.string.json, parse: (value) => value };
 }
@@ -58,6 +59,7 @@ export function oneOf<const Value extends string>(description: string, values: r
   return parsed(description, words.json, (value, name) => words.parse(value, name));
 }
 
+/** @internal */
 export function integer(description: string, min?: number, max?: number): Parameter<number> {
   const range = schema.integer(min, max);
   return parsed(description, range.json, (value, name) => range.parse(/^\d+$/.test(value) ? Number(value) : NaN, name));

@@ -86,4 +86,5 @@ it("folds a bucket's indexes into one folder, which holds one folder per index",
     const { entries } = await api.client.du({ prefix });
     expect(entries.map(({ nameText }) => nameText).sort()).toEqual(names);
   }
+  expect((await api.send('GET', '/v1/count?prefix=shop/&indexKeys=false')).json).toEqual({ count: 2 });
 });

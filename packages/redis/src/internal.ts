@@ -1,4 +1,4 @@
-/** What `kvorum client import` and a partial restore need of Redis. Strings hold one byte per character. */
+/** What `kvorum client import`, a partial restore and the dashboard need of Redis. Strings hold one byte per character. */
 export { encodeItems, parseItems } from './data/items.ts';
 export { databasePrefix } from './data/names.ts';
 export type { Entry } from './data/tree.ts';
@@ -9,6 +9,7 @@ export { describeKey, readKey, scan } from './import/read-key.ts';
 export { type Call, Refusal, unlessRefused } from './import/call.ts';
 export type { Description } from './import/read-key.ts';
 export { openTarget, writeKey } from './import/write-key.ts';
+export { previewValue } from './preview/preview-value.ts';
 export { fromBytes, toBytes } from './resp/reply.ts';
 export { renameOwner } from './import/rename-owner.ts';
 export { type ReadSaved, SavedCollection } from './import/saved-collection.ts';

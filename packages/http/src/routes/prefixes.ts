@@ -4,7 +4,7 @@
  */
 import type { KeyResult } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
-import { storedValueOf } from '@kvorum/client/internal';
+import { indexRootOf, storedValueOf } from '@kvorum/client/internal';
 import { badRequest } from '../errors.ts';
 import { withFolders } from '../folders.ts';
 import { bytesField, bytesFields } from '../json-bytes.ts';
@@ -107,14 +107,16 @@ const countKeys = route({
   description: 'Reads every key under the prefix, so `timeout` limits the whole count. It is not a snapshot.',
   query: {
     prefix: parameters.bytes('Counts only the keys that start with this. Default: all keys.'),
+    indexKeys: parameters.flag("Whether the keys of buckets' indexes count. Default: true, which is faster."),
     timeout: parameters.timeout,
   },
   concurrencyMax: 4,
   responses: { 200: { description: 'The number of keys.', schema: object({ count: integer() }).json } },
-  async handle({ client, query: { prefix, timeout: timeoutMs = COUNT_TIMEOUT_MS }, signal }) {
+  async handle({ client, query: { prefix, indexKeys = true, timeout: timeoutMs = COUNT_TIMEOUT_MS }, signal }) {
     const deadline = AbortSignal.timeout(timeoutMs);
     try {
-      return json({ count: await client.count({ prefix, timeoutMs, signal: AbortSignal.any([signal, deadline]) }) });
+      const range = { prefix, timeoutMs, signal: AbortSignal.any([signal, deadline]) };
+      return json({ count: await (indexKeys ? client.count(range) : countWithoutIndexKeys(client.keys(range))) });
     } catch (cause) {
       if (!deadline.aborted) throw cause;
       throw new KvorumError(
@@ -125,6 +127,12 @@ const countKeys = route({
     }
   },
 });
+
+async function countWithoutIndexKeys(keys: AsyncIterable<KeyResult>): Promise<number> {
+  let count = 0;
+  for await (const { key } of keys) if (indexRootOf(key) === undefined) count += 1;
+  return count;
+}
 
 const deleteKeys = route({
   method: 'DELETE',

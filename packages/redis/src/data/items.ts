@@ -24,3 +24,21 @@ export function parseItems(text: string, start = 0): string[] | undefined {
   }
   return at === text.length ? items : undefined;
 }
+
+/**
+ * Decodes up to `countMax` items from the start of a list, whose text may be cut. The last item may then be shorter
+ * than its `length`. `end` is the offset of the next item in the whole list.
+ */
+export function leadingItems(text: string, countMax: number) {
+  const items: { readonly start: string; readonly length: number }[] = [];
+  const lengthPrefix = /(\d{1,8}):/y;
+  let end = 0;
+  while (items.length < countMax) {
+    lengthPrefix.lastIndex = end;
+    const digits = lengthPrefix.exec(text)?.[1];
+    if (digits === undefined) break;
+    end = lengthPrefix.lastIndex + Number(digits);
+    items.push({ start: text.slice(lengthPrefix.lastIndex, end), length: Number(digits) });
+  }
+  return { items, end };
+}

@@ -13,6 +13,7 @@ import { callerOf } from './callers.ts';
 import type { Node } from '../core/index.ts';
 import type { Viewer } from './dashboard-routes.ts';
 import { dashboardRoutes } from './dashboard-routes.ts';
+import { keyBrowserRoutes } from './key-browser-routes.ts';
 
 export interface NodeApiParts extends DialingNode {
   readonly node: DialingNode['node'] & ObservingNode & Pick<Node, 'isReadOnly' | 'tokenOf'>;
@@ -31,7 +32,7 @@ export function createNodeApi(parts: NodeApiParts, admit: Admit): HttpApi {
   };
   return new HttpApi({
     settings,
-    routes: dashboardRoutes(parts.node, viewerOf),
+    routes: [...dashboardRoutes(parts.node, viewerOf), ...keyBrowserRoutes(viewerOf)],
     authenticate: (request) => {
       const admitted = admit(request);
       if ('status' in admitted) return admitted;
