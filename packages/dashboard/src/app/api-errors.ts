@@ -42,12 +42,11 @@ export function isRefusal(error: unknown): boolean {
   return status !== undefined && status < 500 && status !== 429;
 }
 
-export function explainListError(noun: 'Keys' | 'Locks' | 'Leases' | 'Clients', error: unknown): string {
+export function explainListError(noun: 'Keys' | 'Members' | 'Locks' | 'Leases' | 'Clients', error: unknown): string {
   if (error instanceof ProxyError) return `${noun} cannot be listed: ${error.message}.`;
   if (!(error instanceof ApiError)) return `${noun} cannot be listed: the node does not answer.`;
   if (error.status !== 403) return `${noun} cannot be listed: ${error.message}`;
-  const remedy = noun === 'Leases' ? '' : ' If it is limited to prefixes, enter one as the filter.';
-  return `This token may not list these ${noun.toLowerCase()} (${error.message}).${remedy}`;
+  return `This token may not list these ${noun.toLowerCase()} (${error.message}).`;
 }
 
 export function explainWriteError(error: unknown): string {

@@ -11,6 +11,7 @@ import { Clients } from './clients.tsx';
 import { Events } from './events.tsx';
 import { Groups } from './groups.tsx';
 import { Health } from './health.tsx';
+import { clearAddress } from './keys/key-address.ts';
 import { KeyBrowser } from './keys/key-browser.tsx';
 import { Leases } from './leases.tsx';
 import { Locks } from './locks.tsx';
@@ -21,6 +22,7 @@ import { TokenForm } from './token-form.tsx';
 import { Traffic } from './traffic.tsx';
 import { useCluster } from './use-cluster.ts';
 import { useTheme } from './use-theme.ts';
+import { useTokenPrefixes } from './use-token-prefixes.ts';
 
 export interface PanelProps {
   /** The latest view, which is outdated while no node answers. `undefined` before the first. */
@@ -40,6 +42,7 @@ export function App({ panel }: AppProps): JSX.Element {
   const [signIns, setSignIns] = useState(0);
   const signIn = (token: string | undefined): void => {
     storeToken(token);
+    if (token === undefined) clearAddress();
     setSignIns(signIns + 1);
   };
   return <Dashboard key={signIns} panel={panel} onToken={signIn} />;
@@ -51,6 +54,7 @@ function Dashboard({
 }: AppProps & { readonly onToken: (token: string | undefined) => void }): JSX.Element {
   const [theme, setTheme] = useTheme();
   const { view, history, isReadOnly = false, failure, refusal } = useCluster();
+  const tokenPrefixes = useTokenPrefixes();
   const hasToken = storedToken() !== undefined;
   return (
     <div class="page">
@@ -74,9 +78,9 @@ function Dashboard({
               {view.quotas !== undefined && view.quotas.length > 0 && <Quotas quotas={view.quotas} />}
               <div class="details">
                 <Events view={view} />
-                <KeyBrowser isReadOnly={isReadOnly} />
+                {tokenPrefixes && <KeyBrowser isReadOnly={isReadOnly} tokenPrefixes={tokenPrefixes} />}
                 <Leases />
-                <Locks />
+                {tokenPrefixes && <Locks tokenPrefixes={tokenPrefixes} />}
                 <Clients />
               </div>
             </>

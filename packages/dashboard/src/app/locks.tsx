@@ -4,9 +4,10 @@ import { explainListError } from './api-errors.ts';
 import { getJson, parameter } from './api.ts';
 import { formatDuration } from './format.ts';
 import { BytesText } from './keys/bytes-text.tsx';
+import type { Bytes } from './keys/bytes.ts';
 import { fromText, percentEncode } from './keys/bytes.ts';
 import { bytesOf, TIMEOUT_MS } from './keys/key-api.ts';
-import { PrefixFilter, PrefixPager, usePrefixQuery } from './prefix-query.tsx';
+import { homeOf, mayList, PrefixFilter, PrefixPager, TokenPrefixes, usePrefixQuery } from './prefix-query.tsx';
 import { usePolled } from './use-polled.ts';
 
 const PAGE_LOCKS = 10;
@@ -28,13 +29,14 @@ interface Lock {
   readonly waiting: number;
 }
 
-export function Locks(): JSX.Element {
-  const query = usePrefixQuery();
+export function Locks({ tokenPrefixes }: { readonly tokenPrefixes: readonly Bytes[] }): JSX.Element {
+  const query = usePrefixQuery(homeOf(tokenPrefixes));
   const { prefix, pages } = query;
+  const isAllowed = mayList(tokenPrefixes, prefix);
   const range = `prefix=${percentEncode(prefix)}&limit=${PAGE_LOCKS}&timeout=3s`;
   const path = `/v1/locks?${range}${parameter('page', pages.at(-1))}`;
-  const { value, error, isCurrent } = usePolled(path, (signal) =>
-    getJson<{ locks: Lock[]; next?: string }>(path, TIMEOUT_MS, signal),
+  const { value, error, isCurrent } = usePolled(path, async (signal) =>
+    isAllowed ? getJson<{ locks: Lock[]; next?: string }>(path, TIMEOUT_MS, signal) : undefined,
   );
   const next = isCurrent ? value?.next : undefined;
   return (
@@ -43,6 +45,7 @@ export function Locks(): JSX.Element {
         <h2 id="locks-title">Locks</h2>
         <PrefixFilter label="Filter locks by prefix" query={query} />
       </header>
+      {!isAllowed && <TokenPrefixes prefixes={tokenPrefixes} onOpen={query.open} />}
       {error !== undefined && (
         <p class="notice" role="status">
           {explainListError('Locks', error)}

@@ -11,10 +11,10 @@ export function Pager({ page, onPrevious, onNext }: Props): JSX.Element {
   return (
     <div class="row pager" hidden={!onPrevious && !onNext}>
       <span class="muted">Page {page}</span>
-      <button class="small" aria-disabled={!onPrevious} onClick={onPrevious}>
+      <button type="button" class="small" aria-disabled={!onPrevious} onClick={onPrevious}>
         Previous
       </button>
-      <button class="small" aria-disabled={!onNext} onClick={onNext}>
+      <button type="button" class="small" aria-disabled={!onNext} onClick={onNext}>
         Next
       </button>
     </div>

@@ -45,6 +45,16 @@ export function percentEncode(bytes: Bytes): string {
   }).join('');
 }
 
+/** Decodes ASCII text, such as a URL's query. A percent sign without two hex digits stands for itself. */
+export function percentDecode(text: string): Bytes {
+  const parts = text.match(/%[\da-f]{2}|[^]/gi) ?? [];
+  return Uint8Array.from(parts, (part) => (part.length === 1 ? part.charCodeAt(0) : parseInt(part.slice(1), 16)));
+}
+
+export function startsWith(bytes: Bytes, prefix: Bytes): boolean {
+  return prefix.every((byte, at) => bytes[at] === byte);
+}
+
 /** One line of at most `lengthMax` characters and an ellipsis: text with invisible characters escaped, or else hex. */
 export function preview(bytes: Bytes, lengthMax: number): { readonly text: string; readonly isHex: boolean } {
   const text = toText(bytes);

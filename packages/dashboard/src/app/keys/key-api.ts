@@ -1,14 +1,20 @@
 /** The key browser's calls to /v1. Stateless. Every write is a compare-and-swap. */
+import type { RedisValueView } from '../../view/keys-view.ts';
 import { statusOf } from '../api-errors.ts';
 import { getJson, parameter, request } from '../api.ts';
 import type { Bytes } from './bytes.ts';
-import { fromBase64, fromText, percentEncode } from './bytes.ts';
+import { percentEncode } from './bytes.ts';
+import type { Index } from './index-api.ts';
+import { isMarker, isRoot, readIndex, readRoot, ROOT_END } from './index-api.ts';
 import { keyPath } from './key-path.ts';
+import type { ListedEntry } from './listing-api.ts';
+import { bytesOf, findEntry, list, TIMEOUT_MS } from './listing-api.ts';
+import { isRedisValue, readRedisValue } from './redis-api.ts';
+
+export { bytesOf, TIMEOUT_MS };
 
 const PAGE_KEYS = 10;
 const USAGE_ENTRIES = 20;
-/** Enough to transfer the largest value at 150 kbit/s. The node answers sooner if the cluster is unavailable. */
-export const TIMEOUT_MS = 60_000;
 /** The status with which the register protocols, which have no TTLs or leases, refuse them. */
 const UNSUPPORTED = 501;
 
@@ -30,6 +36,8 @@ export interface Stored {
 
 export interface Entry extends Stored {
   readonly key: Bytes;
+  /** The type and size of a Redis value, if they could be read. */
+  readonly redis?: RedisValueView | undefined;
 }
 
 export interface KeyQuery {
@@ -37,9 +45,12 @@ export interface KeyQuery {
   /** Empty for a listing without folders. */
   readonly separator: string;
   readonly pageName: string | undefined;
+  /** The root of the indexes that belong to the prefix as a bucket, if the page is to show them. */
+  readonly ownRoot: Bytes | undefined;
 }
 
 export interface KeyPage {
+  readonly indexes: readonly Index[];
   /** The prefix of each folder, including the final separator. */
   readonly folders: readonly Bytes[];
   /** The length of the part that all keys and folders share: the listing's prefix, up to its last separator. */
@@ -60,36 +71,48 @@ export interface UsageReport extends Usage {
   readonly isEstimate: boolean;
 }
 
-interface Listing {
-  readonly entries: readonly {
-    readonly key?: string;
-    readonly keyBase64?: string;
-    readonly value?: string;
-    readonly valueBase64?: string;
-    readonly largeRedisValue?: boolean;
-    readonly version: number | string;
-  }[];
-  readonly folders?: readonly { readonly prefix?: string; readonly prefixBase64?: string }[];
-  readonly next?: string;
-}
-
-export async function listKeys({ prefix, separator, pageName }: KeyQuery, signal: AbortSignal): Promise<KeyPage> {
-  const query = `prefix=${percentEncode(prefix)}&limit=${PAGE_KEYS}&values=true&timeout=3s`;
-  const path = `/v1/kv?${query}${parameter('separator', separator)}${parameter('page', pageName)}`;
-  const { entries, folders = [], next } = await getJson<Listing>(path, TIMEOUT_MS, signal);
+export async function listKeys(query: KeyQuery, signal: AbortSignal): Promise<KeyPage> {
+  const { prefix, separator, pageName, ownRoot } = query;
+  // A listing without folders still skips the entries of indexes.
+  const parameters = `&limit=${PAGE_KEYS}${parameter('separator', separator || ROOT_END)}${parameter('page', pageName)}`;
+  const [{ entries, folders = [], next }, own] = await Promise.all([
+    list(prefix, parameters, signal),
+    ownRoot && readRoot(ownRoot, signal),
+  ]);
+  const contents = await Promise.all(
+    folders.map((folder) => readFolder(bytesOf(folder.prefix, folder.prefixBase64), signal)),
+  );
   return {
-    folders: folders.map((folder) => bytesOf(folder.prefix, folder.prefixBase64)),
+    indexes: [...(own?.indexes ?? []), ...contents.flatMap(({ indexes }) => indexes)],
+    folders: contents.flatMap(({ folders }) => folders),
     parentLength: foldersOf(prefix, separator).at(-1)?.length ?? 0,
-    entries: await Promise.all(
-      entries.map(async (entry) => {
-        const key = bytesOf(entry.key, entry.keyBase64);
-        const value = bytesOf(entry.value, entry.valueBase64);
-        const expiry = await readExpiry(key);
-        return { key, value, isLargeRedisValue: entry.largeRedisValue, version: String(entry.version), expiry };
-      }),
-    ),
+    entries: await Promise.all(entries.map((entry) => entryOf(entry, signal))),
     next,
   };
+}
+
+/** Replaces a folder of index keys with its indexes. */
+async function readFolder(folder: Bytes, signal: AbortSignal): Promise<Pick<KeyPage, 'indexes' | 'folders'>> {
+  if (isMarker(folder)) return { indexes: [await readIndex(folder, signal)], folders: [] };
+  if (!isRoot(folder)) return { indexes: [], folders: [folder] };
+  const { indexes, hasMore } = await readRoot(folder, signal);
+  return { indexes, folders: hasMore ? [folder] : [] };
+}
+
+/** Returns `undefined` if the key is absent. */
+export async function readEntry(key: Bytes, signal: AbortSignal): Promise<Entry | undefined> {
+  const listed = await findEntry(key, signal);
+  return listed && entryOf(listed, signal);
+}
+
+async function entryOf(listed: ListedEntry, signal: AbortSignal): Promise<Entry> {
+  const key = bytesOf(listed.key, listed.keyBase64);
+  const stored = { value: bytesOf(listed.value, listed.valueBase64), isLargeRedisValue: listed.largeRedisValue };
+  const [expiry, redis] = await Promise.all([
+    readExpiry(key),
+    isRedisValue(stored) ? readRedisValue(key, 0, 0, signal).catch(() => undefined) : undefined,
+  ]);
+  return { ...stored, key, version: String(listed.version), expiry, redis };
 }
 
 /** The end of the folder that holds a bucket's indexes, and of the folder of each index in it. */
@@ -106,7 +129,7 @@ export function foldersOf(prefix: Bytes, separators: string): Bytes[] {
 
 /** Returns `undefined` if the count takes longer than `seconds`. */
 export async function countKeys(prefix: Bytes, seconds: number, signal: AbortSignal): Promise<number | undefined> {
-  const path = `/v1/count?prefix=${percentEncode(prefix)}&timeout=${seconds}s`;
+  const path = `/v1/count?prefix=${percentEncode(prefix)}&indexKeys=false&timeout=${seconds}s`;
   try {
     return (await getJson<{ count: number }>(path, TIMEOUT_MS, signal)).count;
   } catch (error) {
@@ -185,8 +208,4 @@ export function conditionOf(version: string | undefined): Record<string, string>
 
 export function send(path: string, init: RequestInit): Promise<Response> {
   return request(path, { ...init, signal: AbortSignal.timeout(TIMEOUT_MS) });
-}
-
-export function bytesOf(text: string | undefined, base64 = ''): Bytes {
-  return text === undefined ? fromBase64(base64) : fromText(text);
 }

@@ -1,43 +1,64 @@
 /**
  * Keys and folders by prefix, a page at a time, or their usage. State: the query, the mode, its separators, and the key
- * of the open dialog.
+ * of the open dialog. The URL repeats the query's prefix and the editor's key.
  */
 import type { JSX } from 'preact';
-import { useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { explainListError, statusOf } from '../api-errors.ts';
 import { Badge } from '../badge.tsx';
 import { KeyHistory } from '../key-history/key-history.tsx';
 import { PrefixRevert } from '../key-history/prefix-revert.tsx';
-import { PrefixFilter, PrefixPager, usePrefixQuery } from '../prefix-query.tsx';
+import { homeOf, mayList, PrefixFilter, PrefixPager, TokenPrefixes, usePrefixQuery } from '../prefix-query.tsx';
 import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
 import { percentEncode, toText } from './bytes.ts';
 import { FolderPath } from './folder-path.tsx';
+import { rootOf } from './index-api.ts';
+import { readAddress, writeAddress } from './key-address.ts';
 import type { Entry } from './key-api.ts';
 import { foldersOf } from './key-api.ts';
 import { KeyCount } from './key-count.tsx';
 import { KeyEditor } from './key-editor.tsx';
 import { KeyTable } from './key-table.tsx';
 import { KeyUsage } from './key-usage.tsx';
+import { LinkedKey } from './linked-key.tsx';
 import { useKeyPage } from './use-key-page.ts';
 
 const SEPARATORS = { list: ['/', ':', '.', ''], usage: ['/:', '/', ':', '.'] };
 
-export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JSX.Element {
+interface Props {
+  readonly isReadOnly: boolean;
+  /** Empty if the viewer is not limited to prefixes. */
+  readonly tokenPrefixes: readonly Bytes[];
+}
+
+/** A new key has neither field. A key from the URL lacks its entry until that has been read. */
+interface Editing {
+  readonly key?: Bytes;
+  readonly entry?: Entry;
+}
+
+export function KeyBrowser({ isReadOnly, tokenPrefixes }: Props): JSX.Element {
   const path = useRef<HTMLElement>(null);
   const [mode, setMode] = useState<keyof typeof SEPARATORS>('list');
   const [separators, setSeparators] = useState({ list: '/', usage: '/:' });
-  const query = usePrefixQuery();
+  const home = homeOf(tokenPrefixes);
+  const [initial] = useState(() => readAddress(home));
+  const query = usePrefixQuery(initial.prefix);
   const { typed, prefix, pages } = query;
-  const [editing, setEditing] = useState<{ readonly entry?: Entry }>();
+  const [editing, setEditing] = useState<Editing | undefined>(initial.key && { key: initial.key });
   const [historyKey, setHistoryKey] = useState<Bytes>();
   const [revertedPrefix, setRevertedPrefix] = useState<Bytes>();
-  const listing = useKeyPage({ prefix, separator: separators.list, pageName: pages.at(-1) });
+  const isAllowed = mayList(tokenPrefixes, prefix);
+  const root = pages.length === 0 ? rootOf(prefix) : undefined;
+  const ownRoot = root && mayList(tokenPrefixes, root) ? root : undefined;
+  const listing = useKeyPage({ prefix, separator: separators.list, pageName: pages.at(-1), ownRoot }, isAllowed);
   const { page, error }: Partial<typeof listing> = mode === 'list' ? listing : {};
-  const rows = page && page.folders.length + page.entries.length;
+  const rows = page && page.indexes.length + page.folders.length + page.entries.length;
   const next = listing.isCurrent ? page?.next : undefined;
   const openFolder = (folder: Bytes): void => {
     query.open(folder);
+    setEditing(undefined);
     // The pressed button is about to disappear.
     path.current?.focus();
   };
@@ -45,6 +66,22 @@ export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JS
   const closeEditor = (): void => setEditing((open) => (open === editing ? undefined : open));
   const closeHistory = (): void => setHistoryKey((open) => (open === historyKey ? undefined : open));
   const closeRevert = (): void => setRevertedPrefix((open) => (open === revertedPrefix ? undefined : open));
+
+  const key = editing?.key;
+  useLayoutEffect(() => {
+    writeAddress({ prefix, key }, home, query.isTyped && key === undefined);
+  }, [prefix, key]);
+  useEffect(() => {
+    const follow = (): void => {
+      const { prefix, key } = readAddress(home);
+      query.open(prefix);
+      setEditing(key && { key });
+      setHistoryKey(undefined);
+      setRevertedPrefix(undefined);
+    };
+    addEventListener('popstate', follow);
+    return () => removeEventListener('popstate', follow);
+  }, []);
 
   return (
     <section class="card keys" aria-labelledby="keys-title">
@@ -91,6 +128,8 @@ export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JS
           onOpen={openFolder}
         />
       )}
+      {mode === 'list' && !isAllowed && <TokenPrefixes prefixes={tokenPrefixes} onOpen={openFolder} />}
+      {key && !editing.entry && <LinkedKey name={key} onFound={(entry) => setEditing({ key, entry })} />}
       {error !== undefined && (
         <p class="notice" role="status">
           {explainListError('Keys', error)}
@@ -109,7 +148,7 @@ export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JS
         <KeyTable
           page={page}
           onFolder={openFolder}
-          onOpen={(entry) => setEditing({ entry })}
+          onOpen={(entry) => setEditing({ key: entry.key, entry })}
           onHistory={setHistoryKey}
         />
       )}
@@ -130,7 +169,7 @@ export function KeyBrowser({ isReadOnly }: { readonly isReadOnly: boolean }): JS
         </p>
       )}
       {mode === 'list' && <PrefixPager query={query} next={next} />}
-      {editing && (
+      {editing && (editing.entry || !key) && (
         <KeyEditor
           key={editing}
           entry={editing.entry}

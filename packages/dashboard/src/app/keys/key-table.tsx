@@ -1,15 +1,18 @@
-/** One page of the key browser: its folders, then its keys. Names are relative to the open folder. */
+/** One page of the key browser: its indexes, its folders, then its keys. Names are relative to the open folder. */
 import type { JSX } from 'preact';
+import { Badge } from '../badge.tsx';
 import { formatBytes } from '../format.ts';
 import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
-import { percentEncode } from './bytes.ts';
+import { fromText, percentEncode } from './bytes.ts';
 import { ExpiryCell } from './expiry-text.tsx';
+import type { Index } from './index-api.ts';
+import { belongsToIndex } from './index-api.ts';
 import type { Entry, KeyPage } from './key-api.ts';
-import { LargeRedisValue } from './large-redis-value.tsx';
+import { describeRedisValue, isRedisValue } from './redis-api.ts';
 
 export function KeyTable({
-  page: { folders, entries, parentLength },
+  page: { indexes, folders, entries, parentLength },
   onFolder,
   onOpen,
   onHistory,
@@ -19,6 +22,7 @@ export function KeyTable({
   readonly onOpen: (entry: Entry) => void;
   readonly onHistory: (key: Bytes) => void;
 }): JSX.Element {
+  const nameOf = (key: Bytes): Bytes => (key.length > parentLength ? key.subarray(parentLength) : key);
   return (
     <table>
       <thead>
@@ -34,6 +38,9 @@ export function KeyTable({
         </tr>
       </thead>
       <tbody>
+        {indexes.map((index) => (
+          <IndexRow index={index} bucket={nameOf(index.bucket)} />
+        ))}
         {folders.map((folder) => (
           <tr key={`folder ${percentEncode(folder)}`}>
             <th scope="row">
@@ -46,27 +53,69 @@ export function KeyTable({
             </th>
           </tr>
         ))}
-        {entries.map((entry) => (
-          <tr key={percentEncode(entry.key)}>
-            <th scope="row">
-              <button class="link" onClick={() => onOpen(entry)}>
-                <BytesText bytes={entry.key.length > parentLength ? entry.key.subarray(parentLength) : entry.key} />
-              </button>
-            </th>
-            <td>{entry.isLargeRedisValue ? <LargeRedisValue /> : <BytesText bytes={entry.value} />}</td>
-            <td class="number">
-              <ExpiryCell expiry={entry.expiry} />
-            </td>
-            <td class="number muted wide-only">{!entry.isLargeRedisValue && formatBytes(entry.value.length)}</td>
-            <td class="number muted wide-only">{entry.version}</td>
-            <td class="number">
-              <button class="link" onClick={() => onHistory(entry.key)}>
-                History
-              </button>
-            </td>
-          </tr>
-        ))}
+        {entries
+          .filter(({ key }) => belongsToIndex(key))
+          .map(({ key, value }) => (
+            <tr key={percentEncode(key)}>
+              <th scope="row">
+                <BytesText bytes={nameOf(key)} />
+              </th>
+              <td colSpan={2}>
+                <span class="badge">part of an index</span> <BytesText bytes={value} />
+              </td>
+            </tr>
+          ))}
+        {entries
+          .filter(({ key }) => !belongsToIndex(key))
+          .map((entry) => (
+            <tr key={percentEncode(entry.key)}>
+              <th scope="row">
+                <button class="link" onClick={() => onOpen(entry)}>
+                  <BytesText bytes={nameOf(entry.key)} />
+                </button>
+              </th>
+              <td>
+                {isRedisValue(entry) ? (
+                  <span class="muted">{entry.redis ? describeRedisValue(entry.redis) : 'Redis value'}</span>
+                ) : (
+                  <BytesText bytes={entry.value} />
+                )}
+              </td>
+              <td class="number">
+                <ExpiryCell expiry={entry.expiry} />
+              </td>
+              <td class="number muted wide-only">{!entry.isLargeRedisValue && formatBytes(entry.value.length)}</td>
+              <td class="number muted wide-only">{entry.version}</td>
+              <td class="number">
+                <button class="link" onClick={() => onHistory(entry.key)}>
+                  History
+                </button>
+              </td>
+            </tr>
+          ))}
       </tbody>
     </table>
+  );
+}
+
+function IndexRow({ index, bucket }: { readonly index: Index; readonly bucket: Bytes }): JSX.Element {
+  return (
+    <tr class="index">
+      <th scope="row">
+        <BytesText bytes={fromText(index.name)} />
+      </th>
+      <td colSpan={2}>
+        {index.isUnique ? 'Unique index' : 'Index'} of <BytesText bytes={bucket} />
+        {index.isMultiValued && ', multi-valued'}{' '}
+        {index.state === 'built' ? (
+          <Badge tone="good">Built</Badge>
+        ) : (
+          <>
+            <Badge tone="warn">{index.state === 'building' ? 'Building' : 'Not built'}</Badge>
+            <small class="muted">Look-ups fail until the bucket's reindex() has finished.</small>
+          </>
+        )}
+      </td>
+    </tr>
   );
 }

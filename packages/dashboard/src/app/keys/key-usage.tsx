@@ -9,6 +9,7 @@ import { formatBytes, plural } from '../format.ts';
 import { FillBar } from '../fill-bar.tsx';
 import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
+import { isRoot } from './index-api.ts';
 import type { Usage, UsageReport } from './key-api.ts';
 import { bytesOf, foldersOf, readUsage } from './key-api.ts';
 
@@ -61,6 +62,12 @@ function Bars({ report, prefix, separators, onOpen }: Props & { readonly report:
   );
   const labelOf = (name: Bytes): JSX.Element => {
     const text = <BytesText bytes={name.length > parentLength ? name.subarray(parentLength) : name} />;
+    if (isRoot(name))
+      return (
+        <>
+          {text} <span class="badge">indexes</span>
+        </>
+      );
     const isFolder = foldersOf(name, separators).some(({ length }) => length > prefix.length);
     if (!isFolder) return text;
     return (

@@ -40,14 +40,19 @@ interface Freshness {
   isOutdated: boolean;
 }
 
-export function useKeyPage(keyQuery: KeyQuery): KeyPageState & { isCurrent: boolean } {
+/** Lists nothing unless `isAllowed`. */
+export function useKeyPage(keyQuery: KeyQuery, isAllowed: boolean): KeyPageState & { isCurrent: boolean } {
   const { prefix, ...others } = keyQuery;
   const query = JSON.stringify([percentEncode(prefix), others]);
   const [state, setState] = useState<KeyPageState & { query?: string }>({});
   const freshness = useRef<Freshness>({ isWatched: false, isOutdated: true }).current;
 
-  useEffect(() => whileVisible((signal) => keepWatching(prefix, freshness, signal)), [percentEncode(prefix)]);
+  useEffect(
+    () => (isAllowed ? whileVisible((signal) => keepWatching(prefix, freshness, signal)) : undefined),
+    [percentEncode(prefix)],
+  );
   useEffect(() => {
+    if (!isAllowed) return setState({ query });
     const show = ({ page, error }: KeyPageState): void =>
       setState((last) => ({
         query,

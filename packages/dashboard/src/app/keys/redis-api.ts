@@ -1,0 +1,36 @@
+/** Recognises the values that the Redis port has encoded, and asks the node for their members. Stateless. */
+import type { RedisValueView } from '../../view/keys-view.ts';
+import { getJson } from '../api.ts';
+import { formatBytes, plural } from '../format.ts';
+import type { Bytes } from './bytes.ts';
+import { fromText, percentEncode, startsWith } from './bytes.ts';
+
+/** The start of a collection that is stored in one key. */
+const MARKER = Uint8Array.of(0xff, 0, ...fromText('kvorum-redis-'));
+const TIMEOUT_MS = 30_000;
+
+export function isRedisValue(stored: { readonly value: Bytes; readonly isLargeRedisValue?: boolean | undefined }) {
+  return stored.isLargeRedisValue === true || startsWith(stored.value, MARKER);
+}
+
+/** Reads up to `count` members from the rank `start` on. */
+export function readRedisValue(key: Bytes, start: number, count: number, signal: AbortSignal): Promise<RedisValueView> {
+  return getJson(`/ui/api/redis-value?key=${percentEncode(key)}&start=${start}&count=${count}`, TIMEOUT_MS, signal);
+}
+
+export function describeRedisValue({ type, size }: RedisValueView): string {
+  switch (type) {
+    case 'string':
+      return `Redis string of ${formatBytes(size)}`;
+    case 'hash':
+      return `Redis hash with ${plural(size, 'field')}`;
+    case 'list':
+      return `Redis list with ${plural(size, 'element')}`;
+    case 'set':
+      return `Redis set with ${plural(size, 'member')}`;
+    case 'zset':
+      return `Redis sorted set with ${plural(size, 'member')}`;
+    case 'stream':
+      return `Redis stream with ${size.toLocaleString('en')} ${size === 1 ? 'entry' : 'entries'}`;
+  }
+}
