@@ -6,6 +6,7 @@ import type { ComponentType, JSX } from 'preact';
 import { render } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ClusterView } from '../view/cluster-view.ts';
+import { AbandonedWrites } from './abandoned-writes.tsx';
 import { storedToken, storeToken } from './api.ts';
 import { Clients } from './clients.tsx';
 import { Events } from './events.tsx';
@@ -45,7 +46,11 @@ export function App({ panel }: AppProps): JSX.Element {
     if (token === undefined) clearAddress();
     setSignIns(signIns + 1);
   };
-  return <Dashboard key={signIns} panel={panel} onToken={signIn} />;
+  return (
+    <AbandonedWrites key={signIns}>
+      <Dashboard panel={panel} onToken={signIn} />
+    </AbandonedWrites>
+  );
 }
 
 function Dashboard({

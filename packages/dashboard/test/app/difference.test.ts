@@ -23,11 +23,38 @@ it('shows added line breaks and invisible characters', () => {
   ]);
 });
 
+it('shows one changed character in a word of megabytes', () => {
+  const padding = 'x'.repeat(2_000_000);
+  const same = { kind: 'same', text: `${'x'.repeat(80)} […] ${'x'.repeat(80)}` };
+  expect(compare(`${padding}A${padding}`, `${padding}B${padding}`)).toEqual([
+    same,
+    { kind: 'removed', text: 'A' },
+    { kind: 'added', text: 'B' },
+    same,
+  ]);
+});
+
+it('keeps characters whole that share their first or last bytes', () => {
+  expect(compare('é', 'è')).toMatchObject([{ text: 'é' }, { text: 'è' }]);
+  expect(compare('é', 'ĩ')).toMatchObject([{ text: 'é' }, { text: 'ĩ' }]);
+});
+
+it('compares binary values in hex', () => {
+  expect(compare('\0ab', '\0cb')).toMatchObject([{ text: '00 ' }, { text: '61 ' }, { text: '63 ' }, { text: '62 ' }]);
+});
+
+it.each([1000, 100_000])('shows the ends of %d words that all differ', (count) => {
+  const ends = (word: string) => `${`${word} `.repeat(250)} […] ${` ${word}`.repeat(250)}`;
+  expect(compare('a '.repeat(count), 'b '.repeat(count))).toEqual([
+    { kind: 'removed', text: ends('a') },
+    { kind: 'added', text: ends('b') },
+    { kind: 'same', text: ' ' },
+  ]);
+});
+
 it.each([
   ['same value as before', 'a', 'a'],
-  ['binary values are not compared', 'a', '\0'],
-  ['too large to compare', 'a'.repeat(64 * 1024 + 1), 'a'],
-  ['too many differences to show', 'a '.repeat(30_000), 'b '.repeat(30_000)],
+  ['text is not compared with a binary value', 'a', '\0'],
 ])('returns "%s" instead of a diff', (reason, before, after) => {
   expect(compare(before, after)).toBe(reason);
 });

@@ -281,7 +281,7 @@ describePage('the dashboard', () => {
       await openHistory('h/large');
       // The newest change and the value that it replaced fill a page.
       await press('Older changes');
-      await shows('.changes li', /976.6 KiB, too large to compare.*hex ff ff/);
+      await shows('.changes li', /the start of 976.6 KiB.*not compared with a binary value.*hex ff ff/);
       expect((await texts('.changes')).join().length).toBeLessThan(2000);
     });
 

@@ -1,17 +1,19 @@
 /** A key's changes, newest first, each with its difference from the one below. Stateless. */
 import type { ComponentChildren, JSX } from 'preact';
 import type { Change, ChangePage, KeyVersion } from './history-api.ts';
+import { formatMoment } from './moment.ts';
 import { ValueChange } from './value-change.tsx';
 
-const TIME = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'medium' });
 const REMOVALS = { delete: 'deleted', expired: 'expired' };
 
 interface Props extends ChangePage {
   /** The controls of a version that is not the current one. */
   readonly controlsOf: (version: KeyVersion) => ComponentChildren;
+  /** Undefined while no revert to a time can begin. */
+  readonly onRevertTo: ((moment: string) => void) | undefined;
 }
 
-export function ChangeList({ changes, next, controlsOf }: Props): JSX.Element {
+export function ChangeList({ changes, next, controlsOf, onRevertTo }: Props): JSX.Element {
   const replaced = next === undefined ? changes.at(-1)?.previous : undefined;
   return (
     <ol class="changes">
@@ -19,6 +21,12 @@ export function ChangeList({ changes, next, controlsOf }: Props): JSX.Element {
         <li>
           <div class="row">
             <Summary change={change} />
+            {/* A time names the last change of its millisecond. */}
+            {onRevertTo && change.time !== changes[place - 1]?.time && (
+              <button class="link" onClick={() => onRevertTo(formatMoment(change.time))}>
+                Revert keys to this time
+              </button>
+            )}
             {place === 0 ? <span class="badge good">current</span> : controlsOf(change)}
           </div>
           <ValueChange before={change.previous ?? changes[place + 1]} after={change} />
@@ -46,7 +54,7 @@ function Summary({ change: { type, version, time, author } }: { readonly change:
     <>
       <strong>Version {version}</strong>
       <time class="muted" dateTime={time} title={time}>
-        {TIME.format(new Date(time))}
+        {formatMoment(time)}
       </time>
       {author !== undefined && (
         <span>

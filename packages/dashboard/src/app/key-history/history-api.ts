@@ -3,8 +3,9 @@ import { statusOf } from '../api-errors.ts';
 import { getJson } from '../api.ts';
 import type { Bytes } from '../keys/bytes.ts';
 import { percentEncode } from '../keys/bytes.ts';
-import { bytesOf, conditionOf, send, TIMEOUT_MS } from '../keys/key-api.ts';
+import { bytesOf, TIMEOUT_MS } from '../keys/key-api.ts';
 import { keyPath } from '../keys/key-path.ts';
+import { sendIfAt } from '../keys/key-writes.ts';
 
 const PAGE_CHANGES = 10;
 
@@ -74,11 +75,11 @@ export async function revertKey(
   version: number,
   newest: KeyVersion,
   restoreTtl: boolean,
+  signal: AbortSignal,
 ): Promise<Reverted | undefined> {
-  const headers = conditionOf(newest.value && String(newest.version));
   try {
     const path = `/v1/revert/${await keyPath(key)}?version=${version}${restoreTtl ? '&restoreTtl=true' : ''}`;
-    const response = await send(path, { method: 'POST', headers });
+    const response = await sendIfAt(newest.value && String(newest.version), path, { method: 'POST' }, signal);
     return (await response.json()) as Reverted;
   } catch (error) {
     if (statusOf(error) === 409 || statusOf(error) === 412) return undefined;

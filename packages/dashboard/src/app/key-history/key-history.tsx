@@ -3,16 +3,21 @@
  *
  * State: the version that awaits confirmation, and the result of the last revert. The list is not live: a revert
  * succeeds only if the key is still as the newest listed change left it. After a conflict the list is loaded again, and
- * the user must choose again.
+ * the user must choose again. Choosing a time replaces the dialog with the revert of a prefix.
  */
 import type { JSX } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
+import { useWrite } from '../abandoned-writes.tsx';
 import { ApiError, explainWriteError, ProxyError } from '../api-errors.ts';
+import { closeDialog, Dialog } from '../dialog.tsx';
 import { BytesText } from '../keys/bytes-text.tsx';
 import type { Bytes } from '../keys/bytes.ts';
+import { UniquenessNotice, useIndexing } from '../keys/uniqueness.tsx';
+import { Question } from '../question.tsx';
 import { ChangeList } from './change-list.tsx';
 import type { KeyVersion } from './history-api.ts';
 import { revertKey } from './history-api.ts';
+import { PrefixRevert } from './prefix-revert.tsx';
 import { useChanges } from './use-changes.ts';
 
 const CONFLICT =
@@ -20,19 +25,23 @@ const CONFLICT =
 
 interface Props {
   readonly name: Bytes;
+  /** The keys that a revert to a time covers. If it is empty, they are those that begin with `name`. */
+  readonly prefix: Bytes;
   readonly isReadOnly: boolean;
   readonly onClose: () => void;
 }
 
-export function KeyHistory({ name, isReadOnly, onClose }: Props): JSX.Element {
-  const dialog = useRef<HTMLDialogElement>(null);
+export function KeyHistory({ name, prefix, isReadOnly, onClose }: Props): JSX.Element {
+  const write = useWrite();
   const { changes, next, isLoading, error, load } = useChanges(name);
   const [chosen, setChosen] = useState<KeyVersion>();
   const [restoreTtl, setRestoreTtl] = useState(false);
   const [isWriting, setIsWriting] = useState(false);
   const [result, setResult] = useState<{ readonly tone: 'good' | 'bad'; readonly text: string }>();
+  const [moment, setMoment] = useState<string>();
+  const { indexing } = useIndexing(chosen ? [name] : []);
+  const canConfirm = !isWriting && indexing !== undefined;
   const [newest] = changes;
-  useLayoutEffect(() => dialog.current?.showModal(), []);
 
   const choose = (version?: KeyVersion): void => {
     setChosen(version);
@@ -44,10 +53,15 @@ export function KeyHistory({ name, isReadOnly, onClose }: Props): JSX.Element {
     load();
   };
   const revert = async ({ version }: KeyVersion): Promise<void> => {
-    if (isWriting || newest === undefined) return;
+    if (!canConfirm || newest === undefined) return;
     setIsWriting(true);
     try {
-      const reverted = await revertKey(name, version, newest, restoreTtl);
+      const reverted = await write(
+        <>
+          the revert of <BytesText bytes={name} />
+        </>,
+        (signal) => revertKey(name, version, newest, restoreTtl, signal),
+      );
       const note = reverted?.deadlineUnknown ? ' The history lacks its deadline, so check its TTL.' : '';
       reload();
       setResult(
@@ -72,19 +86,26 @@ export function KeyHistory({ name, isReadOnly, onClose }: Props): JSX.Element {
       </button>
     );
 
+  if (moment !== undefined)
+    return <PrefixRevert prefix={prefix.length > 0 ? prefix : name} moment={moment} onClose={onClose} />;
   return (
-    <dialog class="card key-history" ref={dialog} aria-labelledby="history-title" onClose={onClose}>
+    <Dialog class="key-history" titleId="history-title" onClose={onClose}>
       <header>
         <h2 id="history-title">
           History of <BytesText bytes={name} />
         </h2>
         <div class="row">
           <button onClick={reload}>Refresh</button>
-          <button onClick={() => dialog.current?.close()}>Close</button>
+          <button onClick={closeDialog}>Close</button>
         </div>
       </header>
       <div class="scroll">
-        <ChangeList changes={changes} next={next} controlsOf={controlsOf} />
+        <ChangeList
+          changes={changes}
+          next={next}
+          controlsOf={controlsOf}
+          onRevertTo={isReadOnly || isWriting ? undefined : setMoment}
+        />
         {newest === undefined && error === undefined && (
           <p class="empty">{isLoading ? 'Loading…' : 'No change of this key is retained.'}</p>
         )}
@@ -104,12 +125,11 @@ export function KeyHistory({ name, isReadOnly, onClose }: Props): JSX.Element {
           {result.text}
         </p>
       )}
+      <UniquenessNotice indexing={indexing} />
       {chosen && (
-        <div class="notice warn row" role="group" aria-labelledby="revert-question">
-          <p id="revert-question" role="status">
-            Revert to version {chosen.version}?{' '}
-            {chosen.value ? 'This writes its value again.' : 'This deletes the key.'}
-          </p>
+        <Question
+          text={`Revert to version ${chosen.version}? ${chosen.value ? 'This writes its value again.' : 'This deletes the key.'}`}
+        >
           {chosen.value && (
             <label class="row">
               <input
@@ -121,15 +141,13 @@ export function KeyHistory({ name, isReadOnly, onClose }: Props): JSX.Element {
               Restore TTL
             </label>
           )}
-          <button class="danger" aria-disabled={isWriting} onClick={() => void revert(chosen)}>
+          <button class="danger" aria-disabled={!canConfirm} onClick={() => void revert(chosen)}>
             Confirm revert
           </button>
-          <button disabled={isWriting} onClick={() => choose(undefined)}>
-            Cancel
-          </button>
-        </div>
+          <button onClick={isWriting ? closeDialog : () => choose(undefined)}>Cancel</button>
+        </Question>
       )}
-    </dialog>
+    </Dialog>
   );
 }
 

@@ -20,6 +20,7 @@ export interface RevertedKey {
   readonly largeRedisValue?: boolean;
   readonly current?: string;
   readonly currentBase64?: string;
+  readonly currentOmitted?: boolean;
   readonly reason?: keyof typeof REASONS;
 }
 
@@ -77,6 +78,10 @@ export async function applyRevert(
     }
   }
   throw new RevertInterrupted('the connection has ended');
+}
+
+export function writesOf({ restored, deleted }: RevertCounts): number {
+  return restored + deleted;
 }
 
 function pathOf(prefix: Bytes): string {

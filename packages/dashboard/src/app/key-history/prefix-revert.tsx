@@ -5,18 +5,20 @@
  * preview is ever applied. It stays after a failure, so that the revert continues to the same moment.
  */
 import type { JSX } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { readPhrase } from '@kvorum/common/internal';
+import { useWrite } from '../abandoned-writes.tsx';
 import { ApiError, ProxyError } from '../api-errors.ts';
+import { closeDialog, Dialog } from '../dialog.tsx';
 import { BytesText } from '../keys/bytes-text.tsx';
 import type { Bytes } from '../keys/bytes.ts';
-import { fromText } from '../keys/bytes.ts';
 import { bytesOf } from '../keys/key-api.ts';
+import { UniquenessNotice, useIndexing } from '../keys/uniqueness.tsx';
+import { Question } from '../question.tsx';
+import { formatMoment } from './moment.ts';
 import type { RevertOutcome } from './prefix-revert-api.ts';
-import { applyRevert, previewRevert, REASONS, RevertInterrupted } from './prefix-revert-api.ts';
-import { LargeRedisValue } from '../keys/large-redis-value.tsx';
-
-const TIME = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium', timeStyle: 'long' });
+import { applyRevert, previewRevert, RevertInterrupted, writesOf } from './prefix-revert-api.ts';
+import { RevertedKeys } from './reverted-keys.tsx';
 
 /** The width of the time field, which shows a whole time with milliseconds and a zone. */
 const TIME_LENGTH = 30;
@@ -31,25 +33,26 @@ interface View {
   readonly earliest?: string | undefined;
 }
 
-export function PrefixRevert({
-  prefix,
-  onClose,
-}: {
+interface Props {
   readonly prefix: Bytes;
+  /** The moment to preview at once. */
+  readonly moment?: string;
   readonly onClose: () => void;
-}): JSX.Element {
-  const dialog = useRef<HTMLDialogElement>(null);
+}
+
+export function PrefixRevert({ prefix, moment, onClose }: Props): JSX.Element {
+  const write = useWrite();
   const [controller] = useState(() => new AbortController());
-  const [to, setTo] = useState('10m');
+  const [to, setTo] = useState(moment ?? '10m');
   const [restoreTtl, setRestoreTtl] = useState(false);
   const [{ preview, result, progress, error, earliest }, setView] = useState<View>({});
   const isRunning = progress !== undefined;
   const shown = preview ?? result;
-  useLayoutEffect(() => dialog.current?.showModal(), []);
-  useEffect(() => () => controller.abort(), []);
+  const { indexing } = useIndexing(preview?.keys.map(({ key, keyBase64 }) => bytesOf(key, keyBase64)) ?? []);
+  const hasUnlistedKeys = preview !== undefined && writesOf(preview) > preview.keys.length;
+  const canConfirm = !isRunning && indexing !== undefined;
 
-  const load = (event: Event, moment = to.trim()): void => {
-    event.preventDefault();
+  const load = (moment: string): void => {
     if (isRunning) return;
     setTo(moment);
     setView({ progress: 'Reading the history…' });
@@ -58,35 +61,40 @@ export function PrefixRevert({
       (cause: unknown) => setView({ error: `There is no preview: ${causeOf(cause)}`, earliest: earliestOf(cause) }),
     );
   };
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    load(to.trim());
+  };
   const apply = (preview: RevertOutcome): void => {
-    if (isRunning) return;
+    if (!canConfirm) return;
     const show = (done: number): void =>
       setView({ preview, progress: `${done} of ${writesOf(preview)} keys reverted…` });
     show(0);
-    applyRevert(prefix, preview.plan, controller.signal, (counts) => show(writesOf(counts))).then(
+    const description = (
+      <>
+        the revert of the keys under <BytesText bytes={prefix} /> to {formatMoment(preview.to)}
+      </>
+    );
+    write(description, (signal) => applyRevert(prefix, preview.plan, signal, (counts) => show(writesOf(counts)))).then(
       (outcome) => setView({ result: outcome }),
       (cause: unknown) =>
         setView({ preview, error: `The revert has not finished: ${causeOf(cause)}`, earliest: earliestOf(cause) }),
     );
   };
+  useEffect(() => {
+    if (moment !== undefined) load(moment);
+    return () => controller.abort();
+  }, []);
 
   return (
-    <dialog
-      class="card key-history"
-      ref={dialog}
-      aria-labelledby="revert-title"
-      onCancel={(event) => isRunning && preview && event.preventDefault()}
-      onClose={onClose}
-    >
+    <Dialog class="key-history" titleId="revert-title" onClose={onClose}>
       <header>
         <h2 id="revert-title">
           Revert the keys under <BytesText bytes={prefix} />
         </h2>
-        <button disabled={isRunning && preview !== undefined} onClick={() => dialog.current?.close()}>
-          Close
-        </button>
+        <button onClick={closeDialog}>Close</button>
       </header>
-      <form class="row" onSubmit={load} onInput={() => setView({})}>
+      <form class="row" onSubmit={submit} onInput={() => setView({})}>
         <label class="row">
           To{' '}
           <input
@@ -104,7 +112,7 @@ export function PrefixRevert({
         <button aria-disabled={isRunning}>Preview</button>
       </form>
       <small class="muted">How long ago, such as 10m, or a time such as 2030-01-31T09:00:00Z.</small>
-      {shown && <KeyList outcome={shown} />}
+      {shown && <RevertedKeys outcome={shown} />}
       {progress !== undefined && <p role="status">{progress}</p>}
       {error !== undefined && (
         <p class="notice bad" role="alert">
@@ -112,7 +120,7 @@ export function PrefixRevert({
         </p>
       )}
       {earliest !== undefined && preview === undefined && (
-        <button onClick={(event) => load(event, earliest)}>Preview the earliest moment</button>
+        <button onClick={() => load(earliest)}>Preview the earliest moment</button>
       )}
       {result && (
         <p class={`notice ${result.skipped + result.excluded.length === 0 ? 'good' : 'warn'}`} role="alert">
@@ -120,64 +128,24 @@ export function PrefixRevert({
           {lostTtlsText(result)}
         </p>
       )}
+      <UniquenessNotice indexing={indexing === 'plain' && hasUnlistedKeys ? 'unknown' : indexing} />
       {preview && (
-        <div class="notice warn row" role="group" aria-labelledby="revert-plan">
-          <p id="revert-plan" role="status">
-            Revert to {TIME.format(new Date(preview.to))}: restore {preview.restored}, delete {preview.deleted} and skip{' '}
-            {preview.skipped}.{lostTtlsText(preview)}
-            {!preview.atomic && ' This takes several transactions.'}
-          </p>
+        <Question text={planText(preview)}>
           {writesOf(preview) > 0 && (
-            <button class="danger" aria-disabled={isRunning} onClick={() => apply(preview)}>
+            <button class="danger" aria-disabled={!canConfirm} onClick={() => apply(preview)}>
               {error === undefined ? 'Confirm revert' : 'Continue revert'}
             </button>
           )}
-        </div>
+        </Question>
       )}
-    </dialog>
+    </Dialog>
   );
 }
 
-function KeyList({ outcome }: { readonly outcome: RevertOutcome }): JSX.Element {
-  const listed = [...outcome.skippedKeys, ...outcome.keys];
-  const unlisted = writesOf(outcome) + outcome.skipped - listed.length;
-  return (
-    <div class="scroll" tabIndex={0}>
-      <ol class="changes">
-        {outcome.excluded.map((prefix) => (
-          <li>
-            The keys under <BytesText bytes={fromText(prefix)} /> cannot be restored: the history lacks their changes.
-          </li>
-        ))}
-        {listed.map(
-          ({ action, key, keyBase64, value, valueBase64, largeRedisValue, current, currentBase64, reason }) => (
-            <li class="row">
-              <span class={action === 'restore' ? 'badge' : 'badge warn'}>{action}</span>
-              <BytesText bytes={bytesOf(key, keyBase64)} />
-              <span class="muted">
-                {reason && REASONS[reason]}
-                {(current ?? currentBase64) !== undefined && (
-                  <>
-                    <del>
-                      <BytesText bytes={bytesOf(current, currentBase64)} lengthMax={80} />
-                    </del>
-                    {action === 'restore' && ' → '}
-                  </>
-                )}
-                {action === 'restore' &&
-                  (largeRedisValue ? (
-                    <LargeRedisValue />
-                  ) : (
-                    <BytesText bytes={bytesOf(value, valueBase64)} lengthMax={80} />
-                  ))}
-              </span>
-            </li>
-          ),
-        )}
-        {unlisted > 0 && <li class="muted">and {unlisted} more</li>}
-      </ol>
-    </div>
-  );
+function planText(preview: RevertOutcome): string {
+  const { to, restored, deleted, skipped, atomic } = preview;
+  const plan = `Revert to ${formatMoment(to)}: restore ${restored}, delete ${deleted} and skip ${skipped}.`;
+  return `${plan}${lostTtlsText(preview) ?? ''}${atomic ? '' : ' This takes several transactions.'}`;
 }
 
 function lostTtlsText({ withoutDeadline, withoutTtl }: RevertOutcome): string | undefined {
@@ -185,10 +153,6 @@ function lostTtlsText({ withoutDeadline, withoutTtl }: RevertOutcome): string | 
   const cause = ` The history lacks the deadline of ${withoutDeadline === 1 ? '1 key' : `${withoutDeadline} keys`}.`;
   if (withoutTtl === undefined) return cause;
   return `${cause} ${withoutTtl === 1 ? '1 key comes back without its' : `${withoutTtl} keys come back without their`} TTL.`;
-}
-
-function writesOf({ restored, deleted }: Pick<RevertOutcome, 'restored' | 'deleted'>): number {
-  return restored + deleted;
 }
 
 function earliestOf(error: unknown): string | undefined {

@@ -2,18 +2,21 @@
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { formatBytes } from '../format.ts';
-import { BytesText } from '../keys/bytes-text.tsx';
 import type { Bytes } from '../keys/bytes.ts';
-import { difference } from './difference.ts';
+import { toText } from '../keys/bytes.ts';
 import { LargeRedisValue } from '../keys/large-redis-value.tsx';
+import { ValueStart } from '../keys/value-start.tsx';
+import { difference, OMISSION } from './difference.ts';
 import type { KeyVersion } from './history-api.ts';
 
 const TAGS = { same: 'span', added: 'ins', removed: 'del' } as const;
 
+type Value = Omit<KeyVersion, 'version'>;
+
 interface Props {
   /** Undefined if the key was absent, or its earlier value is not loaded. */
-  readonly before: KeyVersion | undefined;
-  readonly after: KeyVersion;
+  readonly before: Value | undefined;
+  readonly after: Value;
 }
 
 export function ValueChange({ before, after }: Props): JSX.Element | undefined {
@@ -32,23 +35,29 @@ export function ValueChange({ before, after }: Props): JSX.Element | undefined {
 
 function render(before: Bytes | undefined, after: Bytes): JSX.Element {
   const parts = before && difference(before, after);
+  if (typeof parts !== 'object')
+    return (
+      <>
+        <p class="value" tabIndex={0}>
+          <ValueStart bytes={after} />
+        </p>
+        {parts !== undefined && <small class="muted">{parts}</small>}
+      </>
+    );
   return (
     <>
       <p class="value" tabIndex={0}>
-        {typeof parts === 'object' ? (
-          <bdi class="mono">
-            {parts.map(({ kind, text }) => {
-              const Tag = TAGS[kind];
-              return <Tag>{text}</Tag>;
-            })}
-          </bdi>
-        ) : (
-          <BytesText bytes={after} lengthMax={500} />
-        )}
+        {toText(after) === undefined && <span class="badge">hex</span>}{' '}
+        <bdi class="mono">
+          {parts.map(({ kind, text }) => {
+            const Tag = TAGS[kind];
+            return <Tag>{text}</Tag>;
+          })}
+        </bdi>
       </p>
-      {typeof parts === 'string' && (
+      {parts.some(({ text }) => text.includes(OMISSION)) && (
         <small class="muted">
-          {formatBytes(after.length)}, {parts}
+          The value has {formatBytes(after.length)};{OMISSION}marks what is left out.
         </small>
       )}
     </>

@@ -4,6 +4,7 @@ const STRICT_UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const NOT_EDITABLE = /[^\P{Cc}\t\n]/u;
 /** Characters that are invisible or reorder their neighbours. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+const CHARACTER_BYTES_MAX = 4;
 
 export type Bytes = Uint8Array<ArrayBuffer>;
 
@@ -14,7 +15,11 @@ export function fromText(text: string): Bytes {
 }
 
 export function fromBase64(base64: string): Bytes {
-  return Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
+  const characters = atob(base64);
+  // A loop is many times faster than `Uint8Array.from`, which matters for a value of megabytes.
+  const bytes = new Uint8Array(characters.length);
+  for (let at = 0; at < bytes.length; at += 1) bytes[at] = characters.charCodeAt(at);
+  return bytes;
 }
 
 /** Returns `undefined` unless `hex` is pairs of hex digits, with any white space. */
@@ -55,9 +60,21 @@ export function startsWith(bytes: Bytes, prefix: Bytes): boolean {
   return prefix.every((byte, at) => bytes[at] === byte);
 }
 
+/** Whether the byte continues a UTF-8 character. */
+export function isContinuation(byte = 0): boolean {
+  return (byte & 0xc0) === 0x80;
+}
+
+/** Returns at most `lengthMax` bytes, without splitting a character. */
+export function startOf(bytes: Bytes, lengthMax: number): Bytes {
+  let length = lengthMax;
+  while (lengthMax - length < CHARACTER_BYTES_MAX - 1 && isContinuation(bytes[length])) length -= 1;
+  return bytes.subarray(0, length);
+}
+
 /** One line of at most `lengthMax` characters and an ellipsis: text with invisible characters escaped, or else hex. */
 export function preview(bytes: Bytes, lengthMax: number): { readonly text: string; readonly isHex: boolean } {
-  const text = toText(bytes);
+  const text = toText(startOf(bytes, CHARACTER_BYTES_MAX * (lengthMax + 1)));
   const line = text === undefined ? toHex(bytes.subarray(0, lengthMax)) : escapeInvisible(text.slice(0, lengthMax + 1));
   return { text: line.length > lengthMax ? `${line.slice(0, lengthMax)}…` : line, isHex: text === undefined };
 }

@@ -1,4 +1,4 @@
-/** The key browser's calls to /v1. Stateless. Every write is a compare-and-swap. */
+/** The key browser's calls to /v1. Stateless. */
 import type { RedisValueView } from '../../view/keys-view.ts';
 import { statusOf } from '../api-errors.ts';
 import { getJson, parameter, request } from '../api.ts';
@@ -16,7 +16,7 @@ export { bytesOf, TIMEOUT_MS };
 const PAGE_KEYS = 10;
 const USAGE_ENTRIES = 20;
 /** The status with which the register protocols, which have no TTLs or leases, refuse them. */
-const UNSUPPORTED = 501;
+export const UNSUPPORTED = 501;
 
 /** Both fields are absent if the key does not expire. */
 export interface Expiry {
@@ -165,45 +165,6 @@ export async function readKey(key: Bytes): Promise<Stored | undefined> {
     if (statusOf(error) === 404) return undefined;
     throw error;
   }
-}
-
-/**
- * Writes `value`, or deletes the key if there is none, provided that the key is at `version`, or absent if there is
- * none.
- *
- * @param ttl - A duration such as "10m", or "none". If it is empty, the same command that writes the value keeps the
- *   TTL or lease.
- * @returns false if the key was in another state, and so is unchanged.
- */
-export async function swapKey(
-  key: Bytes,
-  version: string | undefined,
-  value: Bytes | undefined,
-  ttl: string,
-): Promise<boolean> {
-  const headers = conditionOf(version);
-  const keepsTtl = value !== undefined && ttl === '';
-  const query = keepsTtl
-    ? '?keepTtl=true'
-    : value === undefined || ttl === 'none'
-      ? ''
-      : `?ttl=${encodeURIComponent(ttl)}`;
-  try {
-    await send(
-      `/v1/kv/${await keyPath(key)}${query}`,
-      value === undefined ? { method: 'DELETE', headers } : { method: 'PUT', headers, body: value },
-    );
-    return true;
-  } catch (error) {
-    if (statusOf(error) === 412) return false;
-    if (statusOf(error) === UNSUPPORTED && keepsTtl) return swapKey(key, version, value, 'none');
-    throw error;
-  }
-}
-
-/** The headers that require the key to be at `version`, or absent if there is none. */
-export function conditionOf(version: string | undefined): Record<string, string> {
-  return version === undefined ? { 'if-none-match': '*' } : { 'if-match': `"${version}"` };
 }
 
 export function send(path: string, init: RequestInit): Promise<Response> {

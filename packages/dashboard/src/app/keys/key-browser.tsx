@@ -178,7 +178,9 @@ export function KeyBrowser({ isReadOnly, tokenPrefixes }: Props): JSX.Element {
           onClose={closeEditor}
         />
       )}
-      {historyKey && <KeyHistory key={historyKey} name={historyKey} isReadOnly={isReadOnly} onClose={closeHistory} />}
+      {historyKey && (
+        <KeyHistory key={historyKey} name={historyKey} prefix={typed} isReadOnly={isReadOnly} onClose={closeHistory} />
+      )}
       {revertedPrefix && <PrefixRevert key={revertedPrefix} prefix={revertedPrefix} onClose={closeRevert} />}
     </section>
   );

@@ -3,18 +3,34 @@
  *
  * State: the draft, and the base, which is the stored state that the user has seen. A write succeeds only if the key is
  * still at the base. After a conflict the draft stays, and the stored value is shown and becomes the base. If the
- * key has vanished instead, its TTL or lease cannot be kept, so the user must choose a TTL.
+ * key has vanished instead, its TTL or lease cannot be kept, so the user must choose a TTL. A deletion, and a
+ * save that breaks JSON or changes an indexed record, wait for a confirmation, which any further edit withdraws.
  */
 import type { JSX } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
+import { useWrite } from '../abandoned-writes.tsx';
 import { explainWriteError } from '../api-errors.ts';
+import { closeDialog, Dialog } from '../dialog.tsx';
+import { Question } from '../question.tsx';
+import { brokenJson } from './broken-json.ts';
 import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
-import { fromHex, fromText, toHex, toText } from './bytes.ts';
+import { fromText } from './bytes.ts';
 import { expirySentence } from './expiry-text.tsx';
 import type { Entry, Stored } from './key-api.ts';
-import { readKey, swapKey } from './key-api.ts';
+import { readKey } from './key-api.ts';
+import { swapKey } from './key-writes.ts';
 import { LargeRedisValue } from './large-redis-value.tsx';
+import { UniquenessNotice, useIndexing } from './uniqueness.tsx';
+import { draftOf, ValueField, valueOf } from './value-field.tsx';
+import { ValueStart } from './value-start.tsx';
+
+/** A write that awaits confirmation. */
+interface Proposal {
+  readonly question: string;
+  /** Undefined for a deletion. */
+  readonly value: Bytes | undefined;
+}
 
 interface Props {
   /** Absent for a new key. */
@@ -26,7 +42,8 @@ interface Props {
 }
 
 export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.Element {
-  const dialog = useRef<HTMLDialogElement>(null);
+  const form = useRef<HTMLFormElement>(null);
+  const send = useWrite();
   const [name, setName] = useState(prefix);
   const [draft, setDraft] = useState(() => draftOf(entry?.value ?? fromText('')));
   const [ttl, setTtl] = useState('');
@@ -34,16 +51,23 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
   const [hasVanished, setHasVanished] = useState(false);
   const ttlInput = useRef<HTMLInputElement>(null);
   const [problem, setProblem] = useState<JSX.Element | string>();
-  const [phase, setPhase] = useState<'editing' | 'confirming' | 'writing'>('editing');
+  const [proposal, setProposal] = useState<Proposal>();
+  const [isBusy, setIsBusy] = useState(false);
   const isLarge = base?.isLargeRedisValue === true;
   const key = entry?.key ?? fromText(name);
-  useLayoutEffect(() => dialog.current?.showModal(), []);
+  const { indexing, result: indexLookUp } = useIndexing(isReadOnly ? [] : [key]);
 
   const write = async (value: Bytes | undefined): Promise<void> => {
-    if (phase === 'writing') return;
-    setPhase('writing');
+    const swap = { key, version: base?.version, value, ttl: ttl.trim() };
+    const description = (
+      <>
+        {value ? 'saving' : 'deleting'} <BytesText bytes={key} />
+      </>
+    );
+    setProposal(undefined);
+    setIsBusy(true);
     try {
-      if (await swapKey(key, base?.version, value, ttl.trim())) return dialog.current?.close();
+      if (await send(description, (signal) => swapKey(swap, signal))) return form.current?.closest('dialog')?.close();
       setProblem('Conflict: the key has changed. Nothing was written.');
       const stored = await readKey(key).catch(() => base);
       if (stored === base) return;
@@ -53,15 +77,23 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
     } catch (error) {
       setProblem(explainWriteError(error));
     } finally {
-      setPhase('editing');
+      setIsBusy(false);
     }
   };
   const save = (event: Event): void => {
     event.preventDefault();
-    const value = draft.isHex ? fromHex(draft.text) : fromText(draft.text);
-    if (value === undefined) setProblem('The value is not valid hex. Write two digits for each byte, as in 00 ff 1a.');
+    if (isBusy) return;
+    const value = valueOf(draft);
+    if (typeof value === 'string') setProblem(value);
     else if (hasVanished && ttl.trim() === '') askForTtl();
-    else void write(value);
+    else void writeOrAsk(value);
+  };
+  const writeOrAsk = async (value: Bytes): Promise<void> => {
+    setIsBusy(true);
+    const question = questionBeforeSaving((base ?? entry)?.value, value, (await indexLookUp) === 'indexed');
+    if (question === undefined) return write(value);
+    setProposal({ question, value });
+    setIsBusy(false);
   };
   const askForTtl = (): void => {
     setProblem(
@@ -77,18 +109,19 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
   };
 
   return (
-    <dialog class="card" ref={dialog} aria-labelledby="editor-title" onClose={onClose}>
+    <Dialog titleId="editor-title" onClose={onClose}>
       <header>
         <h2 id="editor-title">{entry === undefined ? 'New key' : <BytesText bytes={key} lengthMax={4096} />}</h2>
         {base && <span class="badge">version {base.version}</span>}
       </header>
-      <form onSubmit={save}>
+      <form ref={form} onSubmit={save} onInput={() => setProposal(undefined)}>
         {entry === undefined && (
           <label>
             Key
             <input
               class="mono"
               required
+              readOnly={isBusy}
               spellcheck={false}
               value={name}
               onInput={(event) => rename(event.currentTarget.value)}
@@ -100,17 +133,7 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
             The key holds <LargeRedisValue />.
           </p>
         ) : (
-          <label>
-            {draft.isHex ? 'Value (binary, in hex)' : 'Value'}
-            <textarea
-              class="mono"
-              rows={8}
-              readOnly={isReadOnly}
-              spellcheck={false}
-              value={draft.text}
-              onInput={(event) => setDraft({ ...draft, text: event.currentTarget.value })}
-            />
-          </label>
+          <ValueField draft={draft} isReadOnly={isReadOnly || isBusy} onChange={setDraft} />
         )}
         {!isReadOnly && !isLarge && (
           <label>
@@ -119,6 +142,7 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
               ref={ttlInput}
               aria-required={hasVanished}
               name="ttl"
+              readOnly={isBusy}
               placeholder="90s, 10m, 24h or none"
               autocomplete="off"
               spellcheck={false}
@@ -132,6 +156,7 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
             {problem}
           </div>
         )}
+        <UniquenessNotice indexing={indexing} />
         <p class="muted" hidden={isLarge}>
           {expirySentence(base?.expiry)}{' '}
           {isReadOnly
@@ -142,26 +167,37 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
         </p>
         <div class="row">
           {!isReadOnly && !isLarge && (
-            <button class="primary" aria-disabled={phase === 'writing'}>
+            <button class="primary" aria-disabled={isBusy || draft.shortened !== undefined}>
               Save
             </button>
           )}
-          <button type="button" onClick={() => dialog.current?.close()}>
+          <button type="button" onClick={closeDialog}>
             {isReadOnly ? 'Close' : 'Cancel'}
           </button>
           {base && !isReadOnly && (
             <button
               type="button"
               class="danger"
-              aria-disabled={phase === 'writing'}
-              onClick={() => (phase === 'editing' ? setPhase('confirming') : void write(undefined))}
+              aria-disabled={isBusy}
+              onClick={() => isBusy || setProposal({ question: 'Delete this key?', value: undefined })}
             >
-              {phase === 'confirming' ? 'Confirm deletion' : 'Delete'}
+              Delete
             </button>
           )}
         </div>
+        {isBusy && <p role="status">Waiting for the node…</p>}
+        {proposal && (
+          <Question key={proposal.question} text={proposal.question}>
+            <button type="button" class="danger" onClick={() => void write(proposal.value)}>
+              {proposal.value ? 'Save anyway' : 'Confirm deletion'}
+            </button>
+            <button type="button" onClick={() => setProposal(undefined)}>
+              Keep editing
+            </button>
+          </Question>
+        )}
       </form>
-    </dialog>
+    </Dialog>
   );
 }
 
@@ -180,13 +216,15 @@ function Conflict({ stored, isNew }: { readonly stored: Stored | undefined; read
         {stored.version}, which is:
       </p>
       <p class="stored">
-        <BytesText bytes={stored.value} lengthMax={2000} />
+        <ValueStart bytes={stored.value} />
       </p>
     </>
   );
 }
 
-function draftOf(value: Bytes): { readonly text: string; readonly isHex: boolean } {
-  const text = toText(value);
-  return { text: text ?? toHex(value), isHex: text === undefined };
+function questionBeforeSaving(before: Bytes | undefined, after: Bytes, isIndexed: boolean): string | undefined {
+  const syntaxError = before && brokenJson(before, after);
+  if (syntaxError !== undefined)
+    return `The value was JSON, and is no longer valid JSON (${syntaxError}). Save it anyway?`;
+  return isIndexed ? 'Save this record without a check of uniqueness?' : undefined;
 }

@@ -1,0 +1,53 @@
+/** The keys of a prefix revert or its preview, each with what the revert does to its value. Stateless. */
+import type { JSX } from 'preact';
+import { useMemo } from 'preact/hooks';
+import { BytesText } from '../keys/bytes-text.tsx';
+import { fromText } from '../keys/bytes.ts';
+import { bytesOf } from '../keys/key-api.ts';
+import { ValueStart } from '../keys/value-start.tsx';
+import type { RevertedKey, RevertOutcome } from './prefix-revert-api.ts';
+import { REASONS, writesOf } from './prefix-revert-api.ts';
+import { ValueChange } from './value-change.tsx';
+
+export function RevertedKeys({ outcome }: { readonly outcome: RevertOutcome }): JSX.Element {
+  // The page renders twice a second, and the values can have megabytes.
+  const rows = useMemo(() => [...outcome.skippedKeys, ...outcome.keys].map(rowOf), [outcome]);
+  const unlisted = writesOf(outcome) + outcome.skipped - rows.length;
+  return (
+    <div class="scroll" tabIndex={0}>
+      <ol class="changes">
+        {outcome.excluded.map((prefix) => (
+          <li>
+            The keys under <BytesText bytes={fromText(prefix)} /> cannot be restored: the history lacks their changes.
+          </li>
+        ))}
+        {rows}
+        {unlisted > 0 && <li class="muted">and {unlisted} more</li>}
+      </ol>
+    </div>
+  );
+}
+
+function rowOf(reverted: RevertedKey): JSX.Element {
+  const { action, key, keyBase64, value, valueBase64, largeRedisValue, current, currentBase64, reason } = reverted;
+  const present = (current ?? currentBase64) === undefined ? undefined : bytesOf(current, currentBase64);
+  const restored = { value: bytesOf(value, valueBase64), ...(largeRedisValue && { isLargeRedisValue: true as const }) };
+  return (
+    <li>
+      <div class="row">
+        <span class={action === 'restore' ? 'badge' : 'badge warn'}>{action}</span>
+        <BytesText bytes={bytesOf(key, keyBase64)} />
+        {reason && <span class="muted">{REASONS[reason]}</span>}
+        {reverted.currentOmitted && <span class="muted">its current value is left out</span>}
+      </div>
+      {action === 'restore' && <ValueChange before={{ value: present }} after={restored} />}
+      {action === 'delete' && present && (
+        <p class="value" tabIndex={0}>
+          <del>
+            <ValueStart bytes={present} />
+          </del>
+        </p>
+      )}
+    </li>
+  );
+}
