@@ -1,4 +1,5 @@
 /** For Kvorum's own packages. These names may change in any release. */
+export { changeText, recoveredText, splitProgressText } from './cluster/status/change-view.ts';
 export type { ClusterView, NodeView } from './cluster/status/cluster-view.ts';
 export { viewCluster } from './cluster/status/cluster-view.ts';
 export { diskStateOf } from './cluster/status/disk-warnings.ts';
@@ -16,6 +17,7 @@ export type { Inspector } from './cluster/status/status-collector.ts';
 export { askThrough, StatusCollector } from './cluster/status/status-collector.ts';
 export { surveyCluster, surveyServers } from './cluster/status/survey.ts';
 export type { TransactionView } from './cluster/status/transaction-view.ts';
+export type { VersionView } from './cluster/status/version-view.ts';
 export { revisionSeenBy } from './core/state/group-channel.ts';
 export { checkBackup } from './backup/check-backup.ts';
 export { TAKEN_DURING_RESTORE, warningOf } from './backup/backup.ts';

@@ -2,9 +2,9 @@
  * Formats the client's view of the cluster for the page. Pure. The result has one entry per node and one per group, and
  * none per replica, so that it stays small.
  */
-import type { NodeStatus } from '@kvorum/client';
+import type { NodeStatus, SplitProgress } from '@kvorum/client';
 import type { GroupView as GroupDetails, NodeAnswer } from '@kvorum/client/internal';
-import { diskStateOf, viewCluster, viewStartup } from '@kvorum/client/internal';
+import { changeText, diskStateOf, recoveredText, viewCluster, viewStartup } from '@kvorum/client/internal';
 import type { Layout, NodeLayout } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import type { QuotaStatus } from '@kvorum/common/internal';
@@ -34,7 +34,11 @@ export function summarize(observation: Observation, seesQuota: (prefix: string) 
     return { ...base, ...viewStartup(own), epoch: 0, clusterVersion: 0, nodes: [], groups: [], spares: [] };
 
   const view = viewCluster(layout, answers, Date.now(), seesQuota);
-  const { health, findings, advice, leaders, backup, revert, indexBacklog } = view;
+  const { health, findings, advice, leaders, backup, revert, indexBacklog, change, recovered } = view;
+  const notes = [
+    ...(change.failure === undefined ? [] : [`the last change was stopped: ${change.failure}`]),
+    ...(recovered.length === 0 ? [] : [`recovered ${recoveredText(recovered)}`]),
+  ];
   const inSyncOn = new Map(answers.map(({ id, status }) => [id, status && groupsInSync(status)]));
   const firstHashes = view.groups.map(({ hashes }) => hashes?.[0] ?? -1).sort((a, b) => a - b);
   return {
@@ -44,6 +48,10 @@ export function summarize(observation: Observation, seesQuota: (prefix: string) 
     health,
     findings,
     ...(advice.length > 0 && { advice }),
+    ...(change.inProgress && {
+      change: { text: changeText(change), share: change.split && doneShareOf(change.split) },
+    }),
+    ...(notes.length > 0 && { notes }),
     nodes: layout.nodes.map((node, place) => viewNode(node, answers[place] as TimedAnswer, view.groups, nowMs)),
     groups: view.groups.map(({ id, hashes, members, leader, state, ballot, decidedIndex }) => {
       const inSync = members.filter((member) => inSyncOn.get(member)?.has(id)).length;
@@ -67,6 +75,10 @@ export function summarize(observation: Observation, seesQuota: (prefix: string) 
     revert,
     indexBacklog,
   };
+}
+
+function doneShareOf(split: SplitProgress): number {
+  return split.stage === 'cutting' ? split.serving / split.to : split.copiedBytes / Math.max(1, split.totalBytes);
 }
 
 function viewQuota(quota: QuotaStatus): QuotaView {

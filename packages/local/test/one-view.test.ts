@@ -23,6 +23,8 @@ const TROUBLES = [
   { scrub: { damage: [{ part: 'state', finding: 'table-1 is missing' }] } },
   { quotas: [{ prefix: 'a/', keys: 9, keysMax: 10, bytes: 9 }] },
   { security: { mode: 'secured', tokenTableAgeMs: 60_000 } },
+  { security: { mode: 'transitional' } },
+  { clusterVersion: 8, clusterVersionMax: 9 },
   { spares: [{ address: 'spare:1' }] },
   { replica: { learner: true } },
   { replica: { leading: false } },

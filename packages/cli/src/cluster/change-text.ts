@@ -10,11 +10,12 @@ import type {
   NodePlan,
   RecoveryPlan,
 } from '@kvorum/client';
+import { splitProgressText } from '@kvorum/client/internal';
 import type { NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { pluralize } from '@kvorum/common/internal';
 import { alignColumns } from '../text/table.ts';
-import { splitPlanLines, splitProgressText } from './split-text.ts';
+import { splitPlanLines } from './split-text.ts';
 
 /** A longer list of moves is cut off; --json has all of them. */
 const MOVES_SHOWN_MAX = 40;

@@ -1,7 +1,7 @@
 /**
- * The plan and the progress of a split, as text for people. Pure functions.
+ * The plan of a split, as text for people. Pure functions.
  */
-import type { NodePlan, SplitPlan, SplitProgress } from '@kvorum/client';
+import type { NodePlan, SplitPlan } from '@kvorum/client';
 import { nodeName } from '@kvorum/common';
 import { nodeNames, pluralize, showSize } from '@kvorum/common/internal';
 import { alignColumns } from '../text/table.ts';
@@ -49,12 +49,6 @@ function refusedLines({ refusedConnections, refusedClients }: SplitPlan): string
     '',
     ...alignColumns([['NODE', 'TOKEN', 'ADDRESS', 'NAME', 'CONNS'], ...rows]),
   ];
-}
-
-export function splitProgressText(split: SplitProgress): string {
-  if (split.stage === 'cutting') return `splitting into ${split.to} partitions, ${split.serving} of them serve`;
-  const copied = `${showSize(split.copiedBytes)} of ${showSize(split.totalBytes)} copied`;
-  return `preparing a split into ${split.to} partitions, ${copied}`;
 }
 
 function sizeOf(bytes: number | undefined): string {

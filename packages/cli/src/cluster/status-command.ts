@@ -4,11 +4,11 @@
  */
 import type { ChangeProgress } from '@kvorum/client';
 import type { ClusterView } from '@kvorum/client/internal';
-import { surveyCluster } from '@kvorum/client/internal';
-import type { GroupId, NodeLayout } from '@kvorum/common';
+import { changeText, recoveredText, surveyCluster } from '@kvorum/client/internal';
+import type { NodeLayout } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import type { Vitals } from '@kvorum/common/internal';
-import { fieldsOf, pluralize, showSize } from '@kvorum/common/internal';
+import { fieldsOf, showSize } from '@kvorum/common/internal';
 import { layoutOf } from '../command.ts';
 import type { Report } from '../output/report.ts';
 import type { Paint } from '../text/style.ts';
@@ -18,11 +18,10 @@ import { leadersText } from './leaders-text.ts';
 import { quotaLines } from './quota-commands.ts';
 import type { ClusterCommandContext } from './run-command.ts';
 import { securityRows, viewSecurity } from './security-view.ts';
-import { splitProgressText } from './split-text.ts';
 import { LOW_DISK, reportForming, reportStatus } from './status-report.ts';
 
 /** The fields that `cluster status --json` adds to those of `client status`. */
-interface Placement extends Pick<ClusterView, 'leaders' | 'spares' | 'removed'> {
+interface Placement extends Pick<ClusterView, 'leaders' | 'spares' | 'removed' | 'recovered'> {
   /** The size of the smallest group. */
   readonly replication: number;
   readonly partitions: number;
@@ -30,8 +29,6 @@ interface Placement extends Pick<ClusterView, 'leaders' | 'spares' | 'removed'> 
   readonly formerPartitions: readonly number[] | undefined;
   readonly members: readonly Member[];
   readonly change: ChangeProgress;
-  /** The groups that `recover` has restarted. */
-  readonly recovered: readonly GroupId[];
 }
 
 interface Member extends Pick<NodeLayout, 'id' | 'zone' | 'leaving'> {
@@ -59,7 +56,7 @@ export async function runStatus(context: ClusterCommandContext): Promise<Report>
   const placement = placementOf(view, change);
   const security = viewSecurity(view.nodes);
   const paint = output.paintData;
-  const summary = reportStatus(view, paint, [...securityRows(security, paint), ...placementRows(placement, paint)]);
+  const summary = reportStatus(view, paint, [...securityRows(security, paint), ...placementRows(placement)]);
   const lines = [
     ...summary.lines,
     '',
@@ -71,7 +68,7 @@ export async function runStatus(context: ClusterCommandContext): Promise<Report>
 }
 
 function placementOf(view: ClusterView, change: ChangeProgress): Placement {
-  const { layout, nodes, faults, leaders, spares, removed } = view;
+  const { layout, nodes, faults, leaders, spares, removed, recovered } = view;
   const members = nodes.map(({ id, address, status, trouble, holds, leads }): Member => {
     const { zone, leaving } = layout.nodes.find((node) => node.id === id) ?? {};
     const { residentBytes, memoryBudgetBytes: budgetBytes } = fieldsOf<Vitals>(status?.raw['vitals']);
@@ -104,28 +101,21 @@ function placementOf(view: ClusterView, change: ChangeProgress): Placement {
     spares,
     removed,
     change,
-    recovered: layout.groups.flatMap(({ id, recovery }) => (recovery === undefined ? [] : id)),
+    recovered,
   };
 }
 
-function placementRows(placement: Placement, paint: Paint): string[][] {
+function placementRows(placement: Placement): string[][] {
   const { replication, partitions, formerPartitions, leaders, members, change, recovered } = placement;
-  const { inProgress, moves, split, blockedBy, failure } = change;
-  const progress =
-    split === undefined ? `in progress, ${pluralize(moves.length, 'move')} left` : splitProgressText(split);
   const rows = [
     ...(formerPartitions ? [['splits', `${[...formerPartitions, partitions].join(' -> ')} partitions`]] : []),
     ['replicas', `${replication} per group`],
     ['leaders', leadersText(leaders)],
     ...memoryRows(members),
-    ['change', inProgress ? paint('yellow', progress) : 'none'],
+    ['change', change.inProgress ? changeText(change) : 'none'],
   ];
-  if (blockedBy !== undefined) rows.push(['blocked', paint('red', blockedBy)]);
-  if (failure !== undefined) rows.push(['failure', paint('yellow', failure)]);
-  if (recovered.length > 0) {
-    const groups = `${recovered.length === 1 ? 'group' : 'groups'} ${recovered.join(' ')}`;
-    rows.push(['recovered', paint('yellow', `${groups}; writes before the recovery may have been lost`)]);
-  }
+  if (change.failure !== undefined) rows.push(['failure', change.failure]);
+  if (recovered.length > 0) rows.push(['recovered', recoveredText(recovered)]);
   return rows;
 }
 

@@ -13,7 +13,7 @@ import { backupRows, restoreRows, revertRows } from './recovery-rows.ts';
 import type { Paint } from '../text/style.ts';
 import { alignColumns } from '../text/table.ts';
 import { escapeControls } from '../text/terminal-text.ts';
-import { versionRows, viewVersions } from './version-view.ts';
+import { versionRows } from './version-view.ts';
 
 export const LOW_DISK = 'low on disk space';
 
@@ -62,10 +62,9 @@ function textOf({ text }: Finding): string {
 export function reportStatus(view: ClusterView, paint: Paint, moreRows: readonly string[][] = []) {
   const { layout, health, findings, nodes, groups, outages, transactions, indexBacklog, backup, restore, revert } =
     view;
-  const { advice } = view;
+  const { advice, versions } = view;
   const { clusterId, epoch } = layout;
   const warnings = findings.filter(({ kind }) => kind !== 'outage').map(textOf);
-  const versions = viewVersions(view);
   const up = nodes.filter((node) => node.status !== undefined).length;
   const led = countLed(groups);
   const troubles = groupTroubles(groups);

@@ -2,6 +2,7 @@
 import type { JSX } from 'preact';
 import type { ClusterView, GroupView } from '../view/cluster-view.ts';
 import { Badge, ToneIcon } from './badge.tsx';
+import { Findings } from './findings.tsx';
 import { formatDuration, formatTime, plural } from './format.ts';
 import { isServing, isUnderReplicated, splitGroups } from './group-state.ts';
 
@@ -77,26 +78,7 @@ export function Health({ view, failure }: Props): JSX.Element {
           )}
         </dl>
       )}
-      {view && failure === undefined && view.findings.length > 0 && (
-        <ul class="findings" aria-label="Findings">
-          {view.findings.map(({ kind, text }) => (
-            <li key={text}>
-              <Badge tone={kind === 'outage' ? 'bad' : 'warn'}>{kind}</Badge>
-              <span>{text}</span>
-            </li>
-          ))}
-        </ul>
-      )}
-      {view?.advice && failure === undefined && (
-        <ul class="findings" aria-label="Advice">
-          {view.advice.map((text) => (
-            <li key={text}>
-              <Badge tone="warn">advice</Badge>
-              <span>{text}</span>
-            </li>
-          ))}
-        </ul>
-      )}
+      {view && failure === undefined && <Findings view={view} />}
     </section>
   );
 }

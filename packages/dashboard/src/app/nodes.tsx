@@ -9,7 +9,6 @@ import { fsyncP99Ms } from './history.ts';
 
 const COLUMNS = ['Leads', 'Lag', 'Fsync p99', 'Disk free', 'Memory', 'Uptime', 'Version'];
 const ROWS_IN_SIGHT = 8;
-const LOW_DISK_SHARE = 0.1;
 
 export function Nodes({ view, history }: { readonly view: ClusterView; readonly history: History }): JSX.Element {
   // In a long list, silent nodes come first.
@@ -120,17 +119,12 @@ function Memory({ vitals }: { readonly vitals: Vitals | undefined }): JSX.Elemen
   return (
     <>
       {formatBytes(residentBytes)}
-      {memoryBudgetBytes !== undefined && <span class="muted"> of {formatBytes(memoryBudgetBytes)}</span>}
+      {memoryBudgetBytes !== undefined && <small class="muted"> of {formatBytes(memoryBudgetBytes)}</small>}
     </>
   );
 }
 
 function DiskFree({ vitals }: { readonly vitals: Vitals | undefined }): JSX.Element {
   const { diskFreeBytes: free, diskTotalBytes: total } = vitals ?? {};
-  const isLow = free !== undefined && total !== undefined && free < LOW_DISK_SHARE * total;
-  return (
-    <span title={`of ${formatBytes(total)}`}>
-      {isLow ? <Badge tone="warn">{formatBytes(free)}</Badge> : formatBytes(free)}
-    </span>
-  );
+  return <span title={`of ${formatBytes(total)}`}>{formatBytes(free)}</span>;
 }

@@ -48,11 +48,7 @@ export function Ring({ groups, down }: Props): JSX.Element {
         leadership(pointed),
         pointed.members.map((node) => `n${node}`).join(' '),
       ]
-    : [
-        plural(count, 'partition'),
-        failing > 0 ? `${failing} not serving` : 'plus the metadata group,',
-        failing > 0 || !groups[0] ? '' : leadership(groups[0]),
-      ];
+    : [plural(count, 'partition'), ...summaryLines(groups, failing)];
 
   return (
     <>
@@ -109,6 +105,12 @@ function Labels({
       )}
     </>
   );
+}
+
+function summaryLines([metadata, first, ...others]: readonly GroupView[], failing: number): string[] {
+  if (failing > 0 || metadata === undefined) return [`${failing} not serving`];
+  if (first !== undefined && others.length === 0) return [leadership(first), `metadata: ${leadership(metadata)}`];
+  return ['plus the metadata group,', leadership(metadata)];
 }
 
 function leadership({ state, leader }: GroupView): string {

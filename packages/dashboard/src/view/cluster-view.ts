@@ -25,6 +25,10 @@ export interface ClusterView {
   readonly findings: readonly { readonly kind: 'outage' | 'fault' | 'warning'; readonly text: string }[];
   /** How the cluster could use its nodes better. Absent if there is no advice. @internal */
   readonly advice?: readonly string[];
+  /** The change in progress. During a split, `share` is the part of its present stage that is done. @internal */
+  readonly change?: { readonly text: string; readonly share?: number | undefined } | undefined;
+  /** Past events that need no remedy: a change that was stopped, and a recovery. @internal */
+  readonly notes?: readonly string[];
   readonly nodes: readonly NodeView[];
   /** Group 0 holds the metadata. Groups 1 to N are the partitions: each holds an equal range of the hashes. */
   readonly groups: readonly GroupView[];

@@ -6,6 +6,9 @@
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { OutsiderStatus, QuotaStatus } from '@kvorum/common/internal';
+import { describeProgress } from '../changes/change-progress.ts';
+import type { ChangeProgress } from '../cluster.ts';
+import { blockedChangeText, recoveredGroups } from './change-view.ts';
 import { diskWarnings } from './disk-warnings.ts';
 import type { GroupView } from './group-views.ts';
 import { viewGroups } from './group-views.ts';
@@ -16,11 +19,17 @@ import { viewIndexBacklog } from './index-backlog.ts';
 import type { LeadersView } from './leaders-view.ts';
 import { leaderWarnings, viewLeaders } from './leaders-view.ts';
 import type { NodeAnswer } from './node-answer.ts';
-import { outsidersOf } from './node-answer.ts';
+import { outsidersOf, statusesOf } from './node-answer.ts';
 import type { NodeFault } from './node-faults.ts';
 import { nodeFaults } from './node-faults.ts';
 import type { RestoreStatus } from './node-status.ts';
-import { clockSkewText, foreseenFaults, partialSecurityText, staleTokensText } from './node-warnings.ts';
+import {
+  clockSkewText,
+  foreseenFaults,
+  partialSecurityText,
+  staleTokensText,
+  unenforcedSecurityText,
+} from './node-warnings.ts';
 import { oldVersionText } from './old-version.ts';
 import type { Outage } from './outages.ts';
 import { viewOutages } from './outages.ts';
@@ -31,6 +40,8 @@ import { viewRisks } from './risks.ts';
 import { viewSplitAdvice } from './split-advice.ts';
 import type { TransactionView } from './transaction-view.ts';
 import { stuckIntentText, viewTransactions } from './transaction-view.ts';
+import type { VersionView } from './version-view.ts';
+import { unfinishedUpgradeText, viewVersions } from './version-view.ts';
 
 /** @internal */
 export interface NodeView extends NodeAnswer {
@@ -55,6 +66,10 @@ export interface ClusterView {
   /** The former members that still run and are no spares. */
   readonly removed: readonly OutsiderStatus[];
   readonly leaders: LeadersView;
+  readonly versions: VersionView;
+  readonly change: ChangeProgress;
+  /** The groups that `recover` has restarted. */
+  readonly recovered: readonly GroupId[];
   readonly transactions: TransactionView;
   readonly indexBacklog: IndexBacklog | undefined;
   readonly quotas: readonly QuotaStatus[];
@@ -79,6 +94,8 @@ export function viewCluster(
   const quotas = viewQuotas(answers).filter(({ prefix }) => seesQuota(prefix));
   const backup = viewBackup(answers);
   const restore = viewRestore(groups);
+  const versions = viewVersions(layout, answers);
+  const change = describeProgress({ layout, statuses: statusesOf(answers) });
   const outages = viewOutages(layout, answers, groups);
   const faults = nodeFaults(answers, wallMs);
   const detours = leaderWarnings(leaders, answers);
@@ -88,11 +105,12 @@ export function viewCluster(
     ...diskWarnings(answers, groups),
     ...quotaWarnings(quotas),
     ...(isLeaderChosen ? detours : []),
-    oldVersionText(answers),
+    blockedChangeText(change),
+    oldVersionText(answers) ?? unfinishedUpgradeText(versions, answers),
     stuckIntentText(transactions, groups),
     clockSkewText(answers),
     staleTokensText(answers),
-    partialSecurityText(answers),
+    partialSecurityText(answers) ?? unenforcedSecurityText(answers),
     missedBackupsText(backup),
     unfinishedRestoreText(restore),
     ...foreseenFaults(answers),
@@ -114,6 +132,9 @@ export function viewCluster(
     spares: outsidersOf(answers, 'spares'),
     removed: outsidersOf(answers, 'removed'),
     leaders,
+    versions,
+    change,
+    recovered: recoveredGroups(layout),
     transactions,
     indexBacklog: viewIndexBacklog(groups),
     quotas,

@@ -57,6 +57,12 @@ export function partialSecurityText(answers: Answers): string | undefined {
   return `the cluster is not secured, because only some members have certificates; restart ${names} with certificates`;
 }
 
+export function unenforcedSecurityText(answers: Answers): string | undefined {
+  const securities = answers.flatMap(({ status }) => status?.security ?? []);
+  if (securities.every(({ mode, enforced }) => mode === 'open' || enforced)) return undefined;
+  return 'security is not enforced yet; once every client has a token, run "kvorum security enforce"';
+}
+
 function listOf(value: unknown): unknown[] {
   return Array.isArray(value) ? value : [];
 }
