@@ -24,7 +24,14 @@ const COMMANDS = [
   'server salvage',
   'client',
   'cluster',
+  'cluster clients',
+  'cluster can-stop',
+  'cluster scrub',
   'cluster add',
+  'cluster set',
+  'cluster set history',
+  'cluster set quota',
+  'cluster purge',
   'cluster recover',
   'security',
   'security init',
@@ -35,6 +42,10 @@ const COMMANDS = [
   'token',
   'token create',
   'migrate',
+  'playground',
+  'lab',
+  'levels',
+  'simulate',
 ];
 
 const named = { ...common, ...internal };
@@ -92,7 +103,7 @@ function flags(root: string): string[] {
   });
   return [
     '# Commands and flags',
-    'These are the help texts of the commands that run, use and administer a cluster. A subcommand also takes the ' +
+    'These are the help texts of the commands. A subcommand also takes the ' +
       'connection flags of its parent. `kvorum --help` lists all commands.',
     ...sections,
     '## Server variables and keys',

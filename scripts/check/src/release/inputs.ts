@@ -15,7 +15,7 @@ export const MANUAL_TESTS = anyOf(
   /^packages\/kvorum\/test\/(?:install\/|process\/)?(?:example|open-directories\.|recipes\.|recovery\.|site\.)/,
   /^packages\/maelstrom\/test\/workbench\/cli\./,
   /^packages\/redis\/test\/alternatives\./,
-  /^packages\/server\/test\/process\/monitoring-files\./,
+  /^packages\/server\/test\/(?:log-events|process\/monitoring-files)\./,
   /^simulations\/test\/docs\./,
 );
 
