@@ -183,7 +183,7 @@ describePage('the dashboard', () => {
     await client.put('large', Buffer.from('\xff\0kvorum:a{0123456789abcdef}redis-2:list', 'latin1'));
     await shows('.keys tbody', 'Redis value');
     await press('large');
-    await shows('dialog', 'The key holds a large Redis value');
+    await shows('dialog', 'holds only a copy of the link to a Redis value');
     expect(await texts('dialog textarea')).toEqual([]);
     await page.keyboard.press('Escape');
     await client.delete('large');

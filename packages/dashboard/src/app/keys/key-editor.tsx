@@ -20,7 +20,8 @@ import { expirySentence } from './expiry-text.tsx';
 import type { Entry, Stored } from './key-api.ts';
 import { readKey } from './key-api.ts';
 import { swapKey } from './key-writes.ts';
-import { LargeRedisValue } from './large-redis-value.tsx';
+import { isRedisValue } from './redis-api.ts';
+import { RedisMembers } from './redis-members.tsx';
 import { UniquenessNotice, useIndexing } from './uniqueness.tsx';
 import { draftOf, ValueField, valueOf } from './value-field.tsx';
 import { ValueStart } from './value-start.tsx';
@@ -53,7 +54,7 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
   const [problem, setProblem] = useState<JSX.Element | string>();
   const [proposal, setProposal] = useState<Proposal>();
   const [isBusy, setIsBusy] = useState(false);
-  const isLarge = base?.isLargeRedisValue === true;
+  const isRedis = base !== undefined && isRedisValue(base);
   const key = entry?.key ?? fromText(name);
   const { indexing, result: indexLookUp } = useIndexing(isReadOnly ? [] : [key]);
 
@@ -82,7 +83,8 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
   };
   const save = (event: Event): void => {
     event.preventDefault();
-    if (isBusy) return;
+    // Enter in the key's field submits the form even without a Save button.
+    if (isBusy || isRedis) return;
     const value = valueOf(draft);
     if (typeof value === 'string') setProblem(value);
     else if (hasVanished && ttl.trim() === '') askForTtl();
@@ -128,14 +130,12 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
             />
           </label>
         )}
-        {isLarge ? (
-          <p>
-            The key holds <LargeRedisValue />.
-          </p>
+        {isRedis ? (
+          <RedisMembers name={key} />
         ) : (
           <ValueField draft={draft} isReadOnly={isReadOnly || isBusy} onChange={setDraft} />
         )}
-        {!isReadOnly && !isLarge && (
+        {!isReadOnly && !isRedis && (
           <label>
             {hasVanished ? 'New TTL' : 'New TTL (optional)'}
             <input
@@ -157,22 +157,24 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
           </div>
         )}
         <UniquenessNotice indexing={indexing} />
-        <p class="muted" hidden={isLarge}>
+        <p class="muted">
           {expirySentence(base?.expiry)}{' '}
-          {isReadOnly
-            ? 'This token may only read.'
-            : base === undefined
-              ? 'Saving succeeds only if the key does not exist.'
-              : `Saving succeeds only at this version, and ${ttl.trim() === '' ? 'keeps' : 'replaces'} any TTL or lease.`}
+          <span hidden={isRedis}>
+            {isReadOnly
+              ? 'This token may only read.'
+              : base === undefined
+                ? 'Saving succeeds only if the key does not exist.'
+                : `Saving succeeds only at this version, and ${ttl.trim() === '' ? 'keeps' : 'replaces'} any TTL or lease.`}
+          </span>
         </p>
         <div class="row">
-          {!isReadOnly && !isLarge && (
+          {!isReadOnly && !isRedis && (
             <button class="primary" aria-disabled={isBusy || draft.shortened !== undefined}>
               Save
             </button>
           )}
           <button type="button" onClick={closeDialog}>
-            {isReadOnly ? 'Close' : 'Cancel'}
+            {isReadOnly || isRedis ? 'Close' : 'Cancel'}
           </button>
           {base && !isReadOnly && (
             <button
@@ -209,6 +211,8 @@ function Conflict({ stored, isNew }: { readonly stored: Stored | undefined; read
         for a permanent key, and save.
       </p>
     );
+  if (isRedisValue(stored))
+    return <p>Conflict: the key holds a Redis value, which only Redis commands can change. Nothing was written.</p>;
   return (
     <>
       <p>
