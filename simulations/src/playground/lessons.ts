@@ -1,4 +1,4 @@
-/** Prepared runs, each with a few sentences. The tests check that each ends in its stated result. */
+/** Prepared runs, each with a few sentences. The tests compare the notes with the runs. */
 import type { Intervention, Key, Level, Plan, SharedRun, TimedAction } from './plan.ts';
 import { ANY_NODE, CONNECT_MS, START_MS } from './plan.ts';
 
@@ -89,10 +89,26 @@ export const lessons: readonly Lesson[] = [
         0,
         'n2 leads, and x is 1. n2 is about to be killed. The others will find its port closed, and elect a new leader with a higher ballot.',
       ],
-      [1400, 'n1 leads. n2 restarts from its disk, and follows.'],
+      [
+        1238,
+        'n1 and n3 both ask for promises, with the ballots 2.n1 and 2.n3. The numbers are equal, so priority decides. The layout lists the members by priority: n2, n1, n3.',
+      ],
+      [
+        1260,
+        'n1 wins because its priority is higher than that of n3, so 2.n1 is the higher ballot. n3 has promised to follow it, and two of three are a majority.',
+      ],
+      [1400, 'n1 leads. n2 restarts from its disk, and will follow n1.'],
       [
         1700,
         'Now n1 is paused. Its port stays open, so the others must wait for missing heartbeats before they elect again.',
+      ],
+      [
+        1850,
+        'n2 misses n1 first, but starts no election: n3 last reported that it still sees the leader. n2 only tells n3 that it has lost the leader.',
+      ],
+      [
+        1885,
+        'n3 wins because it is the only candidate. When it missed n1 too, it knew that a majority had no leader. n2 has promised to follow 3.n3, whose number beats 2.n1.',
       ],
       [2000, 'c3 writes x = 2. The paused n1 still believes that it leads, and that x is 1.'],
       [
@@ -210,7 +226,7 @@ export const lessons: readonly Lesson[] = [
       ],
       [
         2100,
-        'Result: Fast Paxos writes a new key in 4 message delays instead of 6. The collision takes that gain away: the two puts need 6 and 8.',
+        'Result: Fast Paxos writes a new key in 4 message delays instead of 6. In the collision, the winner needs 6, as in Paxos. The loser needs 8, and 10 in Paxos.',
       ],
     ],
   },
@@ -259,11 +275,11 @@ export const lessons: readonly Lesson[] = [
     notes: [
       [
         0,
-        'n4 starts as a spare. The operator adds it to the cluster, and drains n3. The metadata group records each step in the layout.',
+        'n4 is about to start as a spare. The operator will add it to the cluster, and drain n3. The metadata group records each step in the layout.',
       ],
       [2060, 'The leader first copies its log to n4, which has no vote yet.'],
       [
-        2163,
+        2165,
         'Then it proposes a stop-sign, an entry that names the next members. Once that is decided, nothing can follow it in the old configuration.',
       ],
       [2480, 'Result: n1, n2 and n4 continue the log behind the stop-sign with x = 2, and n3 has deleted its replica.'],
