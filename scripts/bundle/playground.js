@@ -22,7 +22,7 @@ export async function bundlePlayground(file) {
   });
   // Inside a script element, these two would end it or hide its end.
   const script = main.code.replaceAll(/<(?=\/script|!--)/gi, '\\x3c');
-  const style = read(`${DASHBOARD}/base.css`) + read(`${SOURCE}/playground.css`);
+  const style = [`${DASHBOARD}/base.css`, `${SOURCE}/playground.css`, `${SOURCE}/small-screens.css`].map(read).join('');
   const policy = `default-src 'none'; script-src ${hashOf(script)}; style-src ${hashOf(style)}; worker-src blob:; img-src data:`;
   const html = `<!doctype html>
 <html lang="en">

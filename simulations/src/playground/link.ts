@@ -1,13 +1,15 @@
 /**
  * A run as a URL fragment: `run=RELEASE~FORMAT~DATA~CHECKSUM`. It has at most 128 KiB. DATA is the JSON array
- * `[protocol, beside, nodes, partitions, seed, time, actions, connected]` in base64url, and CHECKSUM is its
- * MurmurHash3. The optional `connected` lists the clients that open their sessions beforehand.
+ * `[protocol, beside, nodes, partitions, seed, time, actions, connected, view]` in base64url, and CHECKSUM is its
+ * MurmurHash3. The last two items are optional. `connected` lists the clients that open their sessions beforehand.
+ * `view` is the chosen key, followed by the id of the inspected message or null for each of the two panes. A reader
+ * ignores further items.
  *
  * Invariant: `readLink` returns a plan within all bounds of plan.ts, or throws a `BadLink` that quotes nothing of its
  * input but a release.
  */
 import { encodeUtf8, murmur3, protocolNames } from '@kvorum/common';
-import type { Action, SharedRun, TimedAction } from './plan.ts';
+import type { Action, SharedRun, TimedAction, View } from './plan.ts';
 import {
   ACTIONS_MAX,
   DELAY_MS_MAX,
@@ -54,6 +56,8 @@ const FIELDS = {
 const isClientList: Check = (value) =>
   Array.isArray(value) && value.every(between(0, NODES_MAX)) && new Set(value).size === value.length;
 
+const isMessageId: Check = (value) => value === null || between(0, Number.MAX_SAFE_INTEGER)(value);
+
 /** An action is stored as its time, its type, and these fields. */
 const FIELDS_OF: Readonly<Record<Action['type'], readonly (keyof typeof FIELDS)[]>> = {
   put: ['via', 'key', 'value'],
@@ -74,14 +78,16 @@ const FIELDS_OF: Readonly<Record<Action['type'], readonly (keyof typeof FIELDS)[
 };
 
 /** Returns the fragment without its `#`. */
-export function writeLink({ plan, beside, atMs }: SharedRun, release: string): string {
+export function writeLink({ plan, beside, atMs, view }: SharedRun, release: string): string {
   const actions = plan.actions.map((action) => [
     action.atMs,
     action.type,
     ...FIELDS_OF[action.type].map((field) => (action as Record<string, unknown>)[field]),
   ]);
-  const fields = [plan.protocol, beside ?? null, plan.nodes, plan.partitions, plan.seed, atMs, actions];
-  const json = JSON.stringify(plan.connected === undefined ? fields : [...fields, plan.connected]);
+  const fields: unknown[] = [plan.protocol, beside ?? null, plan.nodes, plan.partitions, plan.seed, atMs, actions];
+  if (plan.connected !== undefined || view !== undefined) fields.push(plan.connected ?? []);
+  if (view !== undefined) fields.push([view.key, ...view.inspected]);
+  const json = JSON.stringify(fields);
   const base64 = btoa(Array.from(encodeUtf8(json), (byte) => String.fromCharCode(byte)).join(''));
   const data = base64.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
   return `run=${release}~${FORMAT}~${data}~${checksumOf(data)}`;
@@ -105,7 +111,7 @@ export function readLink(text: string): SharedRun & { readonly release: string }
   if (checksum !== checksumOf(data)) throw damaged('it is incomplete or was changed');
   if (Number(format) !== FORMAT)
     throw new BadLink(`The link has a format of Kvorum ${release}. Open it with that release.`);
-  const [protocol, beside, nodes, partitions, seed, atMs, actions, connected] = listOf(parse(data));
+  const [protocol, beside, nodes, partitions, seed, atMs, actions, connected, view] = listOf(parse(data));
   const plan = {
     protocol: checked('protocol', protocol, oneOf(protocolNames)),
     nodes: checked('number of nodes', nodes, between(NODES_MIN, NODES_MAX)),
@@ -115,9 +121,13 @@ export function readLink(text: string): SharedRun & { readonly release: string }
     ...(connected !== undefined && { connected: checked('list of clients', connected, isClientList) }),
   };
   checked('second protocol', beside, oneOf([null, ...protocolNames]));
-  return { plan, beside: beside ?? undefined, atMs: checked('time', atMs, between(0, END_MS)), release } as ReturnType<
-    typeof readLink
-  >;
+  return {
+    plan,
+    beside: beside ?? undefined,
+    atMs: checked('time', atMs, between(0, END_MS)),
+    view: view === undefined ? undefined : readView(listOf(view)),
+    release,
+  } as ReturnType<typeof readLink>;
 }
 
 /** The warning for a link from another release. Undefined if the releases match. */
@@ -138,6 +148,13 @@ function readActions(stored: readonly unknown[]): TimedAction[] {
     const entries = fields.map((field, at) => [field, checked(name, values[at], FIELDS[field])] as const);
     return { atMs, type, ...Object.fromEntries(entries) } as TimedAction;
   });
+}
+
+function readView([key, first, second]: readonly unknown[]): View {
+  return {
+    key: checked('key', key, FIELDS.key),
+    inspected: [checked('inspected message', first, isMessageId), checked('inspected message', second, isMessageId)],
+  } as View;
 }
 
 function parse(data: string): unknown {

@@ -64,12 +64,24 @@ export interface Plan {
   readonly actions: readonly TimedAction[];
 }
 
+/** The reader's choice of what to see of a run. It does not change the run. */
+export interface View {
+  /** The page shows the group of this key, and sends requests for it. */
+  readonly key: Key;
+  /** The id of the inspected message in each pane, or null for none. */
+  readonly inspected: readonly [first: number | null, second: number | null];
+}
+
+export const DEFAULT_VIEW: View = { key: 'x', inspected: [null, null] };
+
 /** What a link holds. */
 export interface SharedRun {
   readonly plan: Plan;
   /** A second protocol under the same plan. */
   readonly beside: ProtocolName | undefined;
   readonly atMs: number;
+  /** Undefined stands for `DEFAULT_VIEW`. */
+  readonly view?: View | undefined;
 }
 
 export function isRequest(action: Action): action is Request {

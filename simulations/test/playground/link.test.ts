@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { randomRun } from '@kvorum/test-support/browser/random-run';
 import { seedsUpTo } from '@kvorum/test-support/sample';
 import { BadLink, LINK_LENGTH_MAX, readLink, releaseWarning, writeLink } from '../../src/playground/link.ts';
-import { ACTIONS_MAX } from '../../src/playground/plan.ts';
+import { ACTIONS_MAX, DEFAULT_VIEW } from '../../src/playground/plan.ts';
 import { RandomStream } from '../../src/world/random-stream.ts';
 
 const run = randomRun(1);
@@ -18,6 +18,26 @@ it('a link round-trips random runs', () => {
 it('a link preserves the list of pre-connected clients', () => {
   const plan = { ...run.plan, connected: [0, 2] };
   expect(readLink(writeLink({ ...run, plan }, '0.4.0')).plan).toEqual(plan);
+});
+
+it.each([undefined, [0, 2]])('a link preserves the view, with the pre-connected clients %j', (connected) => {
+  const view = { key: 'z', inspected: [null, 0] };
+  const read = readLink(writeLink({ ...run, plan: { ...run.plan, connected }, view }, '0.8.0'));
+  expect([read.view, read.plan.connected]).toEqual([view, connected ?? []]);
+});
+
+it.each([
+  [{ key: '<img src=x>' }, 'key'],
+  [{ key: 'x'.repeat(10_000) }, 'key'],
+  [{ key: ['x'] }, 'key'],
+  [{ inspected: [-1, null] }, 'inspected message'],
+  [{ inspected: [null, '<b>'] }, 'inspected message'],
+  [{ inspected: [] }, 'inspected message'],
+])('refuses a bad view without quoting it, case %#', (changes, name) => {
+  const bad = writeLink({ ...run, view: { ...DEFAULT_VIEW, ...changes } }, '0.8.0');
+  expect(() => readLink(bad)).toThrow(
+    new BadLink(`The link is damaged: its ${name} is invalid. Copy the whole link again from the playground.`),
+  );
 });
 
 it.each(['playground-link-1.json', 'playground-link-1-connected.json'])('opens the link of %s', (name) => {

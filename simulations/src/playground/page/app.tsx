@@ -1,15 +1,15 @@
 /**
- * The page. State: the session, the key that is shown, the speed, and whether a phone shows all controls during a
+ * The page. State: the session, the speed, and whether a phone shows all controls during a
  * lesson. The URL's fragment follows the session.
  */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Action, Key } from '../plan.ts';
+import type { Action } from '../plan.ts';
 import { plansOf } from '../plan.ts';
 import { canJoin, Controls } from './controls.tsx';
 import { LessonCard } from './lesson-card.tsx';
 import { Pane } from './pane.tsx';
-import { acted, movedTo, playedTo, started } from './session.ts';
+import { acted, movedTo, playedTo, started, viewOf, withInspected, withKey } from './session.ts';
 import { Setup } from './setup.tsx';
 import { Transport } from './transport.tsx';
 import { addressed, useAddress } from './use-address.ts';
@@ -19,13 +19,13 @@ import { useSlowWait } from './use-slow-wait.ts';
 
 export function App(): JSX.Element {
   const [session, update] = useState(() => addressed(started(undefined)));
-  const [key, setKey] = useState<Key>('x');
   const [speed, setSpeed] = useState(1 / 50);
   const [showsAllControls, setShowsAllControls] = useState(false);
   const { run, isPlaying, notice } = session;
-  const shown = useFrames(session, key);
+  const { key, inspected } = viewOf(session);
+  const shown = useFrames(session);
   const frames = shown?.frames ?? [];
-  const isCurrent = shown?.session.run === run && shown.key === key;
+  const isCurrent = shown?.session.run === run;
   const isComputing = useSlowWait(!isCurrent);
   // Playback always waits for its next frame, which does not make the page busy.
   const isPlayingOn = isPlaying && shown?.session.run.plan === run.plan;
@@ -70,7 +70,13 @@ export function App(): JSX.Element {
             onMove={(atMs) => update((now) => movedTo(now, atMs))}
             onPlaying={(playing) => update((now) => ({ ...now, isPlaying: playing }))}
           />
-          <Controls run={run} frames={frames} shownKey={key} onKey={setKey} act={act} />
+          <Controls
+            run={run}
+            frames={frames}
+            shownKey={key}
+            onKey={(chosen) => update((now) => withKey(now, chosen))}
+            act={act}
+          />
         </div>
         <div class={frames.length > 1 ? 'panes two' : 'panes'}>
           {shown === undefined && <p class="card muted">The simulator is starting.</p>}
@@ -80,11 +86,13 @@ export function App(): JSX.Element {
                 key={index}
                 protocol={plansOf(shown.session.run)[index]?.protocol ?? run.plan.protocol}
                 frame={frame}
-                shownKey={shown.key}
+                shownKey={viewOf(shown.session).key}
+                inspectedId={inspected[index] ?? null}
                 isPlaying={isPlaying}
                 canJoin={canJoin({ run, frames })}
                 act={act}
-                onInspect={() => update((now) => ({ ...now, isPlaying: false }))}
+                onInspect={(id) => update((now) => withInspected(now, index, id))}
+                onPause={() => update((now) => ({ ...now, isPlaying: false }))}
               />
             ))}
         </div>

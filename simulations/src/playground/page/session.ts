@@ -2,8 +2,8 @@
 import type { Lesson } from '../lessons.ts';
 import { FREE_PLAY, lessons } from '../lessons.ts';
 import { BadLink, readLink, releaseWarning, writeLink } from '../link.ts';
-import type { Action, Plan, SharedRun } from '../plan.ts';
-import { ACTIONS_MAX, END_MS, START_MS } from '../plan.ts';
+import type { Action, Key, Plan, SharedRun, View } from '../plan.ts';
+import { ACTIONS_MAX, DEFAULT_VIEW, END_MS, START_MS } from '../plan.ts';
 
 /** Defined by scripts/bundle/playground.js. */
 declare const RELEASE: string;
@@ -77,6 +77,26 @@ export function configured(session: Session, changes: Partial<Plan>, beside: Sha
   return { ...session, notice: undefined, run: { ...session.run, plan: { ...session.run.plan, ...changes }, beside } };
 }
 
+export function viewOf({ run }: Session): View {
+  return run.view ?? DEFAULT_VIEW;
+}
+
+export function withKey(session: Session, key: Key): Session {
+  return withView(session, { ...viewOf(session), key });
+}
+
+/** The run pauses, so that the message stays in flight. */
+export function withInspected(session: Session, pane: number, id: number | null): Session {
+  const { key, inspected } = viewOf(session);
+  const [first, second] = inspected;
+  return { ...withView(session, { key, inspected: pane === 0 ? [id, second] : [first, id] }), isPlaying: false };
+}
+
+function withView(session: Session, view: View): Session {
+  return { ...session, run: { ...session.run, view } };
+}
+
 function isSameRun(a: SharedRun, b: SharedRun): boolean {
-  return fragmentOf({ ...a, atMs: 0 }) === fragmentOf({ ...b, atMs: 0 });
+  const withoutTimeAndView = ({ plan, beside }: SharedRun): string => fragmentOf({ plan, beside, atMs: 0 });
+  return withoutTimeAndView(a) === withoutTimeAndView(b);
 }

@@ -35,7 +35,7 @@ export function useAddress({ run, notice }: Session, update: SessionProps['updat
     // An address that caused a notice stays in the address bar.
     if (notice !== undefined && before === run) return undefined;
     entry.current = run;
-    if (before.plan !== run.plan || before.beside !== run.beside) {
+    if (before.plan !== run.plan || before.beside !== run.beside || before.view !== run.view) {
       const discards = before.plan.actions.some((action, index) => action !== run.plan.actions[index]);
       if (discards) write('replaceState', before);
       write(discards ? 'pushState' : 'replaceState', run);

@@ -6,9 +6,9 @@
  */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Frame, FrameRequest } from '../frame.ts';
-import type { Key } from '../plan.ts';
 import { plansOf } from '../plan.ts';
 import type { Session } from './session.ts';
+import { viewOf } from './session.ts';
 
 /** Defined by scripts/bundle/playground.js. */
 declare const WORKER_SOURCE: string;
@@ -16,7 +16,6 @@ declare const WORKER_SOURCE: string;
 export interface Frames {
   /** The session that the frames were computed for. */
   readonly session: Session;
-  readonly key: Key;
   readonly frames: readonly Frame[];
   readonly failure: string | undefined;
 }
@@ -41,12 +40,13 @@ function frameOf(request: FrameRequest, index: number): Promise<Frame> {
   });
 }
 
-export function useFrames(session: Session, key: Key): Frames | undefined {
+export function useFrames(session: Session): Frames | undefined {
   const { run } = session;
+  const { key } = viewOf(session);
   const [shown, setShown] = useState<Frames>();
   const isBusy = useRef(false);
   useLayoutEffect(() => {
-    if (isBusy.current || (shown?.session.run === run && shown.key === key)) return;
+    if (isBusy.current || shown?.session.run === run) return;
     isBusy.current = true;
     void Promise.allSettled(plansOf(run).map((plan, index) => frameOf({ plan, atMs: run.atMs, key }, index))).then(
       (results) => {
@@ -54,9 +54,9 @@ export function useFrames(session: Session, key: Key): Frames | undefined {
         const failure = results.find((result) => result.status === 'rejected');
         const frames =
           failure === undefined ? results.flatMap((result) => (result.status === 'fulfilled' ? result.value : [])) : [];
-        setShown({ session, key, frames, failure: (failure?.reason as Error | undefined)?.message });
+        setShown({ session, frames, failure: (failure?.reason as Error | undefined)?.message });
       },
     );
-  }, [run, key, shown]);
+  }, [run, shown]);
   return shown;
 }
