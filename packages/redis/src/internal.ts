@@ -1,4 +1,4 @@
-/** What `kvorum client import`, a partial restore and the dashboard need of Redis. Strings hold one byte per character. */
+/** What imports, partial restores and the dashboard need of Redis. Strings hold one byte per character. */
 export { encodeItems, parseItems } from './data/items.ts';
 export { databasePrefix } from './data/names.ts';
 export type { Entry } from './data/tree.ts';

@@ -6,7 +6,7 @@ import { formatDuration } from './format.ts';
 import { BytesText } from './keys/bytes-text.tsx';
 import type { Bytes } from './keys/bytes.ts';
 import { fromText, percentEncode } from './keys/bytes.ts';
-import { bytesOf, TIMEOUT_MS } from './keys/key-api.ts';
+import { bytesOf, TIMEOUT_MS } from './keys/listing-api.ts';
 import { homeOf, mayList, PrefixFilter, PrefixPager, TokenPrefixes, usePrefixQuery } from './prefix-query.tsx';
 import { usePolled } from './use-polled.ts';
 

@@ -26,6 +26,7 @@ describe('bytes in the key browser', () => {
 
   it('are previewed on one bounded line, with invisible characters escaped', () => {
     expect(preview(fromText('a\n\u202eb'), 20)).toEqual({ text: 'a\\n\\u{202e}b', isHex: false });
+    expect(preview(fromText('a\r\nb'), 20)).toEqual({ text: 'a\\r\\nb', isHex: false });
     expect(preview(fromText('abcdef'), 3).text).toBe('abc…');
     expect(preview(Uint8Array.of(0xff, 0), 20)).toEqual({ text: 'ff 00', isHex: true });
   });

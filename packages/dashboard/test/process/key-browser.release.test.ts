@@ -91,6 +91,13 @@ describePage('the key browser', () => {
     expect(await Promise.all(['own/jobs', 'other/copy', 'other/none', ''].map(statusOf))).toEqual([403, 404, 404, 400]);
   });
 
+  it('shows a change of a small collection as text in its history', async () => {
+    for (const color of ['red', 'blue']) await redis.call('hset', 'changed', 'color', color);
+    await open('?prefix=changed');
+    await press('.keys tbody', 'History');
+    await shows('.changes ins', 'blue');
+  });
+
   it('lets no new key replace a collection', async () => {
     await redis.call('sadd', 'taken', 'member');
     await open('?prefix=taken');

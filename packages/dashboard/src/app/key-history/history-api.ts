@@ -3,7 +3,7 @@ import { statusOf } from '../api-errors.ts';
 import { getJson } from '../api.ts';
 import type { Bytes } from '../keys/bytes.ts';
 import { percentEncode } from '../keys/bytes.ts';
-import { bytesOf, TIMEOUT_MS } from '../keys/key-api.ts';
+import { bytesOf, TIMEOUT_MS } from '../keys/listing-api.ts';
 import { keyPath } from '../keys/key-path.ts';
 import { sendIfAt } from '../keys/key-writes.ts';
 

@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { BytesText } from '../keys/bytes-text.tsx';
 import { fromText } from '../keys/bytes.ts';
-import { bytesOf } from '../keys/key-api.ts';
+import { bytesOf } from '../keys/listing-api.ts';
 import { ValueStart } from '../keys/value-start.tsx';
 import type { RevertedKey, RevertOutcome } from './prefix-revert-api.ts';
 import { REASONS, writesOf } from './prefix-revert-api.ts';

@@ -5,6 +5,7 @@ import { formatBytes } from '../format.ts';
 import type { Bytes } from '../keys/bytes.ts';
 import { toText } from '../keys/bytes.ts';
 import { LargeRedisValue } from '../keys/large-redis-value.tsx';
+import { isRedisValue, withoutRedisMarker } from '../keys/redis-api.ts';
 import { ValueStart } from '../keys/value-start.tsx';
 import { difference, OMISSION } from './difference.ts';
 import type { KeyVersion } from './history-api.ts';
@@ -23,13 +24,21 @@ export function ValueChange({ before, after }: Props): JSX.Element | undefined {
   const earlier = before?.isLargeRedisValue ? undefined : before?.value;
   const { value, isLargeRedisValue } = after;
   // The page renders twice a second, and a value can have 1 MiB.
-  const change = useMemo(() => value && render(earlier, value), [earlier, value]);
+  const change = useMemo(
+    () => value && render(earlier && withoutRedisMarker(earlier), withoutRedisMarker(value)),
+    [earlier, value],
+  );
   return isLargeRedisValue ? (
     <p class="value">
       <LargeRedisValue />
     </p>
   ) : (
-    change
+    <>
+      {value && isRedisValue({ value }) && (
+        <p class="muted">A Redis value as stored: its type, then each item after its length.</p>
+      )}
+      {change}
+    </>
   );
 }
 

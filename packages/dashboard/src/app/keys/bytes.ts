@@ -2,6 +2,8 @@
 const STRICT_UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Control characters that a text field would drop or rewrite. It keeps tabs and line feeds. */
 const NOT_EDITABLE = /[^\P{Cc}\t\n]/u;
+/** Control characters that suggest binary data. */
+const NOT_TEXT = /[^\P{Cc}\t\n\r]/u;
 /** Characters that are invisible or reorder their neighbours. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 const CHARACTER_BYTES_MAX = 4;
@@ -35,9 +37,13 @@ export function toHex(bytes: Bytes): string {
 
 /** Returns `undefined` unless the bytes are text that survives a text field unchanged. */
 export function toText(bytes: Bytes): string | undefined {
+  return decodeUnless(NOT_EDITABLE, bytes);
+}
+
+function decodeUnless(excluded: RegExp, bytes: Bytes): string | undefined {
   try {
     const text = STRICT_UTF8.decode(bytes);
-    return NOT_EDITABLE.test(text) ? undefined : text;
+    return excluded.test(text) ? undefined : text;
   } catch {
     return undefined;
   }
@@ -74,7 +80,7 @@ export function startOf(bytes: Bytes, lengthMax: number): Bytes {
 
 /** One line of at most `lengthMax` characters and an ellipsis: text with invisible characters escaped, or else hex. */
 export function preview(bytes: Bytes, lengthMax: number): { readonly text: string; readonly isHex: boolean } {
-  const text = toText(startOf(bytes, CHARACTER_BYTES_MAX * (lengthMax + 1)));
+  const text = decodeUnless(NOT_TEXT, startOf(bytes, CHARACTER_BYTES_MAX * (lengthMax + 1)));
   const line = text === undefined ? toHex(bytes.subarray(0, lengthMax)) : escapeInvisible(text.slice(0, lengthMax + 1));
   return { text: line.length > lengthMax ? `${line.slice(0, lengthMax)}…` : line, isHex: text === undefined };
 }
@@ -85,5 +91,6 @@ export function escapeInvisible(text: string): string {
 
 function escape(character: string): string {
   if (character === '\n') return '\\n';
+  if (character === '\r') return '\\r';
   return character === '\t' ? '\\t' : `\\u{${character.codePointAt(0)?.toString(16)}}`;
 }

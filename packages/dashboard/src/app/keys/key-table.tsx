@@ -76,7 +76,9 @@ export function KeyTable({
               </th>
               <td>
                 {isRedisValue(entry) ? (
-                  <span class="muted">{entry.redis ? describeRedisValue(entry.redis) : 'Redis value'}</span>
+                  <span class="muted redis-summary">
+                    {entry.redis ? describeRedisValue(entry.redis) : 'Redis value'}
+                  </span>
                 ) : (
                   <BytesText bytes={entry.value} />
                 )}

@@ -11,7 +11,8 @@ import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
 import { isRoot } from './index-api.ts';
 import type { Usage, UsageReport } from './key-api.ts';
-import { bytesOf, foldersOf, readUsage } from './key-api.ts';
+import { foldersOf, readUsage } from './key-api.ts';
+import { bytesOf } from './listing-api.ts';
 
 interface Props {
   readonly prefix: Bytes;

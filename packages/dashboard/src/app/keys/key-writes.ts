@@ -2,8 +2,9 @@
 import { statusOf } from '../api-errors.ts';
 import { request } from '../api.ts';
 import type { Bytes } from './bytes.ts';
-import { TIMEOUT_MS, UNSUPPORTED } from './key-api.ts';
+import { UNSUPPORTED } from './key-api.ts';
 import { keyPath } from './key-path.ts';
+import { TIMEOUT_MS } from './listing-api.ts';
 
 interface Swap {
   readonly key: Bytes;

@@ -6,11 +6,16 @@ import type { Bytes } from './bytes.ts';
 import { fromText, percentEncode, startsWith } from './bytes.ts';
 
 /** The start of a collection that is stored in one key. */
-const MARKER = Uint8Array.of(0xff, 0, ...fromText('kvorum-redis-'));
+const MARKER = Uint8Array.of(0xff, 0, ...fromText('kvorum-redis-1:'));
 const TIMEOUT_MS = 30_000;
 
 export function isRedisValue(stored: { readonly value: Bytes; readonly isLargeRedisValue?: boolean | undefined }) {
   return stored.isLargeRedisValue === true || startsWith(stored.value, MARKER);
+}
+
+/** Returns the type and the items of a collection as they are stored, which is mostly text. Other values stay. */
+export function withoutRedisMarker(value: Bytes): Bytes {
+  return startsWith(value, MARKER) ? value.subarray(MARKER.length) : value;
 }
 
 /** Reads up to `count` members from the rank `start` on. */
