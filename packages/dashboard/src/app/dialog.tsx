@@ -1,8 +1,8 @@
 /**
  * A modal dialog, open while it is mounted. Stateless.
  *
- * Invariant: one gesture presses at most one button. The second click of a double click and the repeats of a held Enter
- * key are ignored, so they cannot confirm what the first has asked for.
+ * Invariant: one gesture presses at most one button, except in a pager. The second click of a double click and the
+ * repeats of a held Enter key are ignored, so they cannot confirm what the first has asked for.
  */
 import type { ComponentChildren, JSX } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
@@ -38,7 +38,7 @@ export function closeDialog({ target }: Event): void {
 }
 
 function ignoreRepeatedClick(event: MouseEvent): void {
-  if (event.detail < 2 || (event.target as Element).closest('button') === null) return;
+  if (event.detail < 2 || (event.target as Element).closest('button:not(.pager *)') === null) return;
   event.preventDefault();
   event.stopPropagation();
 }

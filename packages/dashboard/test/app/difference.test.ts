@@ -7,7 +7,7 @@ const compare = (before: string, after: string) => difference(fromText(before), 
 
 it('finds a change in the middle of a long line, and shortens the rest', () => {
   const padding = '😀,'.repeat(5000);
-  const same = { kind: 'same', text: `${'😀,'.repeat(40)} […] ${'😀,'.repeat(40)}` };
+  const same = { kind: 'same', text: `${'😀,'.repeat(39)} […] ${'😀,'.repeat(39)}` };
   expect(compare(`${padding}10${padding}`, `${padding}25${padding}`)).toEqual([
     same,
     { kind: 'removed', text: '10' },
@@ -25,7 +25,7 @@ it('shows added line breaks and invisible characters', () => {
 
 it('shows one changed character in a word of megabytes', () => {
   const padding = 'x'.repeat(2_000_000);
-  const same = { kind: 'same', text: `${'x'.repeat(80)} […] ${'x'.repeat(80)}` };
+  const same = { kind: 'same', text: `${'x'.repeat(78)} […] ${'x'.repeat(78)}` };
   expect(compare(`${padding}A${padding}`, `${padding}B${padding}`)).toEqual([
     same,
     { kind: 'removed', text: 'A' },
@@ -44,7 +44,7 @@ it('compares binary values in hex', () => {
 });
 
 it.each([1000, 100_000])('shows the ends of %d words that all differ', (count) => {
-  const ends = (word: string) => `${`${word} `.repeat(250)} […] ${` ${word}`.repeat(250)}`;
+  const ends = (word: string) => `${`${word} `.repeat(249)} […] ${` ${word}`.repeat(249)}`;
   expect(compare('a '.repeat(count), 'b '.repeat(count))).toEqual([
     { kind: 'removed', text: ends('a') },
     { kind: 'added', text: ends('b') },

@@ -13,8 +13,8 @@ const COMPARED_BYTES_MAX = 64 * 1024;
 const EDITS_MAX = 200;
 /** A word that has changed is marked as a whole, unless it is longer than this. */
 const WORD_BYTES_MAX = 32;
-/** How many characters are shown at each end of a long part. */
-const ENDS = { same: 80, added: 500, removed: 500 };
+/** How many characters are shown at each end of a long part. Multiples of three keep hex bytes whole. */
+const ENDS = { same: 78, added: 498, removed: 498 };
 /** Enough bytes at each end of a part to make it long, whatever its characters. */
 const END_BYTES = 8 * ENDS.added;
 const UTF8 = new TextDecoder('utf-8', { ignoreBOM: true });

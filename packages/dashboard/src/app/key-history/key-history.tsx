@@ -125,11 +125,11 @@ export function KeyHistory({ name, prefix, isReadOnly, onClose }: Props): JSX.El
           {result.text}
         </p>
       )}
-      <UniquenessNotice indexing={indexing} />
       {chosen && (
         <Question
           text={`Revert to version ${chosen.version}? ${chosen.value ? 'This writes its value again.' : 'This deletes the key.'}`}
         >
+          <UniquenessNotice indexing={indexing} />
           {chosen.value && (
             <label class="row">
               <input

@@ -128,9 +128,9 @@ export function PrefixRevert({ prefix, moment, onClose }: Props): JSX.Element {
           {lostTtlsText(result)}
         </p>
       )}
-      <UniquenessNotice indexing={indexing === 'plain' && hasUnlistedKeys ? 'unknown' : indexing} />
       {preview && (
         <Question text={planText(preview)}>
+          <UniquenessNotice indexing={indexing === 'plain' && hasUnlistedKeys ? 'unknown' : indexing} />
           {writesOf(preview) > 0 && (
             <button class="danger" aria-disabled={!canConfirm} onClick={() => apply(preview)}>
               {error === undefined ? 'Confirm revert' : 'Continue revert'}
