@@ -223,9 +223,9 @@ export const REPLACED_DEFAULTS: readonly Difference[] = [
       'reverts only its own keys, and reports them by their names',
     ],
   ),
-  ...replaced('The client has the method outsideTransaction.', [
+  ...replaced('The client has the method outsideTransaction, and two internal ones.', [
     'client/test/namespaces/namespace.test.ts',
-    "expected [ 'accessToken', 'add', …(54) ] to deeply equal [",
+    "expected [ 'accessToken', 'add', …(56) ] to deeply equal [",
     'the members of a client > are each confined, without keys, or refused',
   ]),
   ...replaced(
