@@ -3,6 +3,8 @@
  * root's linters accept this file where the site's packages are not installed.
  */
 import type { DefaultTheme, UserConfig } from 'vitepress';
+import { anchorEntries } from './entries.ts';
+import { SEARCH_OPTIONS } from './search.ts';
 import type { Section } from './sidebar.ts';
 
 export interface Settings {
@@ -14,8 +16,15 @@ export interface Settings {
 
 /** The part of markdown-it that this file uses. */
 interface Markdown {
-  render: (text: string, environment?: unknown) => string;
+  render: (text: string, environment?: { relativePath?: string }) => string;
   disable: (rules: string[]) => unknown;
+  inline: { ruler: { push: (name: string, rule: (state: InlineState, isSilent: boolean) => boolean) => void } };
+}
+
+interface InlineState {
+  readonly src: string;
+  pos: number;
+  push: (type: string, tag: string, nesting: 0) => { content: string };
 }
 
 export function configOf({ base, sidebar, outDir }: Settings): UserConfig<DefaultTheme.Config> {
@@ -35,7 +44,11 @@ export function configOf({ base, sidebar, outDir }: Settings): UserConfig<Defaul
       html: false,
       attrs: { disable: true },
       anchor: { slugify: anchorOf },
-      config: keepTextLiteral,
+      config: (markdown: Markdown) => {
+        keepTextLiteral(markdown);
+        allowAnchors(markdown);
+        addEntryAnchors(markdown);
+      },
       // The highlighter has no grammar for HAProxy.
       languageAlias: { haproxy: 'ini' },
     },
@@ -51,16 +64,7 @@ export function configOf({ base, sidebar, outDir }: Settings): UserConfig<Defaul
       ],
       sidebar,
       outline: [2, 3],
-      search: {
-        provider: 'local',
-        options: {
-          detailedView: true,
-          miniSearch: {
-            // The changelog mentions every feature, but the feature's own page is the better result.
-            searchOptions: { boostDocument: (id: string) => (id.includes('/CHANGELOG.') ? 0.3 : 1) },
-          },
-        },
-      },
+      search: { provider: 'local', options: SEARCH_OPTIONS },
     },
   };
 }
@@ -78,4 +82,20 @@ function keepTextLiteral(markdown: Markdown): void {
   markdown.disable(['snippet', 'toc']);
   const render = markdown.render.bind(markdown);
   markdown.render = (text, environment) => render(text, environment).replaceAll('{{', '&#123;&#123;');
+}
+
+/** An empty anchor is the only HTML that a page may contain. Any other tag stays text. */
+function allowAnchors(markdown: Markdown): void {
+  markdown.inline.ruler.push('empty-anchor', (state, isSilent) => {
+    const [anchor] = /^<a id="[\w-]+"><\/a>/.exec(state.src.slice(state.pos)) ?? [];
+    if (anchor === undefined) return false;
+    if (!isSilent) state.push('html_inline', '', 0).content = anchor;
+    state.pos += anchor.length;
+    return true;
+  });
+}
+
+function addEntryAnchors(markdown: Markdown): void {
+  const render = markdown.render.bind(markdown);
+  markdown.render = (text, environment) => anchorEntries(render(text, environment), environment?.relativePath ?? '');
 }

@@ -1,7 +1,7 @@
 /** The site: `npm run site` builds it below a base path, `site:serve` serves it, and Chromium reads and searches it. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Browser, Page } from 'puppeteer-core';
@@ -69,6 +69,56 @@ describePage('the site', () => {
     await page.waitForSelector('.result .excerpt');
     await page.locator(`.VPLocalSearchBox a.result[href^="${BASE}docs/guide/locks.html"]`).click();
     await expect.poll(() => texts(page, '.vp-doc h1')).toEqual([expect.stringContaining('Locks')]);
+  });
+
+  describe('finds the entry of a name first', () => {
+    const rowsOf = (page: string): string[] =>
+      [
+        ...read(root, `docs/reference/${page}.md`)
+          .split('\n## ')[0]
+          .matchAll(/^\| `(.+?)`/gm),
+      ].map(([, name]) => name);
+    const flags = () => [
+      ...new Set(read(root, 'docs/reference/flags.md').match(/(?<=^ +(?:-\w, )?)--[a-z-]+(?= |$)/gm)),
+    ];
+
+    it.each([
+      ['errors', () => rowsOf('errors')],
+      ['metrics', () => rowsOf('metrics')],
+      ['log-events', () => rowsOf('log-events')],
+      ['flags', flags],
+    ])('for all %s', { timeout: 300_000 }, async (reference, namesOf) => {
+      const page = await open('');
+      // The excerpts take most of the time of a search.
+      await page.evaluate(`localStorage.setItem('vitepress:local-search-detailed-list', 'false')`);
+      await page.click('#local-search button');
+      const first = () => page.$eval('a.result', (result) => result.getAttribute('href'));
+      expect(namesOf().length).toBeGreaterThan(30);
+      for (const name of namesOf()) {
+        await page.locator('#localsearch-input').waitHandle();
+        await page.$eval('#localsearch-input', (input) => input.select());
+        await page.keyboard.sendCharacter(name);
+        const command = reference === 'flags' ? 'kvorum(-[a-z]+)+' : '';
+        const entry = new RegExp(`^${BASE}docs/reference/${reference}.html#entry-${command}${name}$`);
+        await expect.poll(first, { interval: 20, timeout: 10_000, message: name }).toMatch(entry);
+      }
+    });
+  });
+
+  it('scrolls to the entry that a search has found', async () => {
+    const page = await open('', PHONE);
+    await page.click('#local-search button');
+    await page.locator('#localsearch-input').fill('split.no-space');
+    await page.locator('a.result[href$="#entry-split.no-space"]').click();
+    const row = await page.waitForSelector('.VPDoc tr[id="entry-split.no-space"]');
+    await expect.poll(() => row.$eval('td', (cell) => cell.getBoundingClientRect().bottom)).toBeLessThan(PHONE.height);
+  });
+
+  it('shows no anchor as text, and keeps those that released alert rules link to', () => {
+    const html = path.join(root, 'site/dist/html');
+    const pages = readdirSync(html, { recursive: true }).filter((file) => file.endsWith('.html'));
+    expect(pages.filter((file) => read(html, file).includes('&lt;a id='))).toEqual([]);
+    expect(read(html, 'docs/operations/monitoring.html')).toContain('<a id="kvorumnodedown"></a>');
   });
 
   it('leads to the library reference and back, and to the playground', async () => {
