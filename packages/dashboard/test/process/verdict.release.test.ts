@@ -39,6 +39,7 @@ describePage('the verdict', () => {
     [browser, cluster] = await Promise.all([launchChromium(), Cluster.form(bench, 3, { partitions: 'default' })]);
     client = await cluster.connect();
     page = await browser.newPage();
+    await page.setViewport({ width: 1280, height: 800 });
     await page.goto(`http://${cluster.endpoints[0]}/ui/`);
   }, 120_000);
   afterAll(() => browser.close());
@@ -67,6 +68,7 @@ describePage('the verdict', () => {
   it('names the remedy for one dead node, and for two', async () => {
     await cluster.node(2).kill();
     expect(await agreed('degraded', /does not answer, but all/)).toContain('bring back the members');
+    expect(await page.$eval('.nodes .scroll', (table) => table.scrollWidth - table.clientWidth)).toBe(0);
     await cluster.node(1).kill();
     const findings = await agreed('unavailable', /^The cluster has no quorum/);
     expect(findings).toMatch(/To lose nothing, start or reconnect n2.* n3 with their data.*kvorum cluster recover/);
