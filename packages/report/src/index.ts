@@ -8,6 +8,7 @@ export type {
   Leadership,
   Link,
   Note,
+  OperationTrace,
   Part,
   PartKind,
   RecordedFault,
@@ -16,6 +17,7 @@ export type {
   Recording,
   ReportVerdict,
   RunFacts,
+  TraceDoubt,
 } from './recording.ts';
 export { firstViolationUs } from './report-data.ts';
 export { shiviz, SHIVIZ_PARSER } from './shiviz.ts';

@@ -133,6 +133,20 @@ export interface Note {
   readonly line: string;
 }
 
+/**
+ * Why a trace may be inexact. `twins`: the client ran an identical operation at the same time. `shared`: the messages
+ * may serve only other operations of the same node. `weak-read`: the read may have waited for further messages. `cut`:
+ * the recorder was full before the operation ended.
+ */
+export type TraceDoubt = 'twins' | 'shared' | 'weak-read' | 'cut';
+
+/** The messages that serve one call. */
+export interface OperationTrace {
+  /** Indices into `Recording.messages`, in ascending order, each with the index of the part that serves the call. */
+  readonly messages: readonly (readonly [message: number, part: number])[];
+  readonly doubt: TraceDoubt | undefined;
+}
+
 /** The result of one check. */
 export interface ReportVerdict {
   readonly name: string;
@@ -188,6 +202,8 @@ export interface Recording extends RunFacts {
   readonly nodeIds: ReadonlyMap<number, number>;
   /** Ordered by `sentUs`. */
   readonly messages: readonly RecordedMessage[];
+  /** One for each of `calls`. Absent if the recorder cannot tell which messages serve a call. */
+  readonly traces?: readonly OperationTrace[] | undefined;
   /** The number of messages, decisions and notes that were dropped because the recorder was full. */
   readonly droppedEvents: number;
   /** Ordered by `fromUs`. */

@@ -1,10 +1,10 @@
 /** Writes the report page and the ShiViz log of one run, by repeating the run with a recorder. */
 import { writeFileSync } from 'node:fs';
-import type { Call } from '../checkers/index.ts';
 import type { Recording, ReportVerdict } from '../report/index.ts';
 import { Recorder, recordRun, shiviz, writeReport } from '../report/index.ts';
 import type { Run, RunOptions, RunResult, Scenario } from '../run/run.ts';
 import { runScenario } from '../run/run.ts';
+import type { Workload } from '../workload/workload.ts';
 import { replayCommand } from './commands.ts';
 import { complaintKind } from './complaint-kind.ts';
 import { formatRanges } from './number-ranges.ts';
@@ -27,7 +27,7 @@ export function writePictures(scenario: Scenario, options: RunOptions, commit: s
   const recorded: Scenario = {
     ...scenario,
     run(run) {
-      const recorder = new Recorder(run.world.processes.length, run.world.options.protocol);
+      const recorder = new Recorder(run.world.options.nodes, run.world.options.protocol);
       watched = { run, recorder };
       recordRun(recorder, run.world, run.nemesis);
       scenario.run(run);
@@ -36,17 +36,21 @@ export function writePictures(scenario: Scenario, options: RunOptions, commit: s
   const result = runScenario(recorded, options);
   if (watched === undefined) throw new Error('the run never began');
   const { run, recorder } = watched;
-  const recording: Recording = recorder.finish({
-    scenario: scenario.name,
-    summary: scenario.summary,
-    seed: options.seed,
-    commit,
-    options: shownOptions(scenario, options),
-    replay: replayCommand({ scenario, options, complaints: result.complaints }),
-    simulatedUs: run.world.schedule.nowUs,
-    calls: callsOf(run),
-    verdicts: verdictsOf(result),
-  });
+  const { calls, origins } = historyOf(run);
+  const recording: Recording = recorder.finish(
+    {
+      scenario: scenario.name,
+      summary: scenario.summary,
+      seed: options.seed,
+      commit,
+      options: shownOptions(scenario, options),
+      replay: replayCommand({ scenario, options, complaints: result.complaints }),
+      simulatedUs: run.world.schedule.nowUs,
+      calls,
+      verdicts: verdictsOf(result),
+    },
+    origins,
+  );
   return { traceHash: result.traceHash, ...writeRecording(recording, files) };
 }
 
@@ -81,11 +85,11 @@ function shownOptions(scenario: Scenario, options: RunOptions): Record<string, s
 }
 
 /** A run that failed before its load began has no calls. */
-function callsOf(run: Run): readonly Call[] {
+function historyOf(run: Run): Pick<Workload, 'calls' | 'origins'> {
   try {
-    return run.load.calls;
+    return run.load;
   } catch {
-    return [];
+    return { calls: [], origins: [] };
   }
 }
 

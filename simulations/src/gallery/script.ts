@@ -7,6 +7,7 @@ import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
 import type { Call } from '../checkers/index.ts';
 import { checkHistory } from '../checkers/index.ts';
 import { runOfGroup } from '../lab/outages.ts';
+import type { Origin } from '../report/operation-traces.ts';
 import type { Recording } from '../report/index.ts';
 import { Recorder, recordRun } from '../report/index.ts';
 import type { Run } from '../run/run.ts';
@@ -34,6 +35,7 @@ export class Script {
   readonly #recorder: Recorder;
   readonly #clients = new Map<ProcessId, DirectClient>();
   readonly #calls: Call[] = [];
+  readonly #origins: Origin[] = [];
   #open = 0;
 
   constructor(options: ScriptOptions) {
@@ -78,17 +80,20 @@ export class Script {
   finish(summary: string): Recording {
     const { verdict } = checkHistory(this.#calls);
     const { title, seed, nodes, protocol, replay } = this.#options;
-    return this.#recorder.finish({
-      scenario: title,
-      summary,
-      seed,
-      commit: '',
-      options: { nodes, protocol },
-      replay,
-      simulatedUs: this.run.world.schedule.nowUs,
-      calls: this.#calls,
-      verdicts: [{ name: 'linearizable', passed: verdict === 'linearizable', detail: '' }],
-    });
+    return this.#recorder.finish(
+      {
+        scenario: title,
+        summary,
+        seed,
+        commit: '',
+        options: { nodes, protocol },
+        replay,
+        simulatedUs: this.run.world.schedule.nowUs,
+        calls: this.#calls,
+        verdicts: [{ name: 'linearizable', passed: verdict === 'linearizable', detail: '' }],
+      },
+      this.#origins,
+    );
   }
 
   #ask(
@@ -104,6 +109,7 @@ export class Script {
     client.ask(operation, (reply) => {
       this.#open -= 1;
       this.#calls.push(callOf({ client: process, invokedAt, returnedAt: schedule.nowUs }, reply));
+      this.#origins.push({ process, operation, fromUs: invokedAt, toUs: schedule.nowUs });
     });
   }
 }

@@ -8,6 +8,7 @@ import type { Operation, OperationResult } from '@kvorum/client/core';
 import { parseLevel } from '@kvorum/client/core';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import type { Call } from '../checkers/index.ts';
+import type { Origin } from '../report/operation-traces.ts';
 import { toCall } from '../workload/workload.ts';
 import type { SimulatedClient } from '../world/clients.ts';
 import type { World } from '../world/world.ts';
@@ -36,6 +37,16 @@ export class Operations {
 
   constructor(world: World) {
     this.#world = world;
+  }
+
+  /** One for each of `all`. */
+  get origins(): Origin[] {
+    return this.all.map(({ request, pending, end }) => ({
+      process: this.#clientOf(request.via).process,
+      operation: operationOf(request),
+      fromUs: pending.invokedAt,
+      toUs: end?.atUs ?? Infinity,
+    }));
   }
 
   /**

@@ -4,6 +4,7 @@
  * State: the next action, and the faults that are in force. Invariant: the run depends on the plan alone, not on the
  * steps in which `runTo` advances it.
  */
+import type { RunWatch } from '../report/record-run.ts';
 import type { Run, Scenario } from '../run/run.ts';
 import { calmNetwork } from '../world/network.ts';
 import type { Line, LinkState } from './frame.ts';
@@ -41,14 +42,16 @@ export class Player {
   readonly #plan: Plan;
   readonly #membership: Membership;
   readonly #onActed: () => void;
+  readonly #watch: RunWatch;
   /** The extra delays in milliseconds, by sender and receiver. */
   readonly #delays = new Map<string, number>();
   #next = 0;
 
-  constructor(run: Run, plan: Plan, onActed: () => void) {
+  constructor(run: Run, plan: Plan, watch: RunWatch, onActed: () => void) {
     const { world } = run;
     this.#run = run;
     this.#plan = plan;
+    this.#watch = watch;
     this.#onActed = onActed;
     this.operations = new Operations(world);
     this.#membership = new Membership(run, (reason) => this.#tell(`The cluster refuses the change: ${reason}.`));
@@ -83,7 +86,13 @@ export class Player {
       const obstacle = this.#obstacleTo(action);
       if (obstacle !== undefined) this.#tell(`The ${action.type} has no effect: ${obstacle}.`);
       else if (isRequest(action)) this.operations.send(action);
-      else this.#tell(this.#intervene(action));
+      else {
+        const isFault = this.#isFault(action);
+        const text = this.#intervene(action);
+        this.#tell(text);
+        if (isFault) this.#recordFault(action, text);
+        this.#watch.look();
+      }
       this.#onActed();
     }
     schedule.runTo(atMs * 1000);
@@ -91,6 +100,27 @@ export class Player {
 
   #tell(text: string): void {
     this.lines.push({ atMs: this.#run.world.nowMs, kind: 'action', text });
+  }
+
+  /** Whether the intervention, which has not been performed yet, harms the cluster. */
+  #isFault(action: Intervention): boolean {
+    if (action.type === 'restart') return this.#run.world.node(action.node - 1) !== undefined;
+    if (action.type === 'pause') return !this.paused.has(action.node);
+    if (action.type === 'delay') return action.ms > 0;
+    return ['kill', 'isolate', 'cut', 'cut-one-way'].includes(action.type);
+  }
+
+  /** Counts the fault for the report, which finds the bands of crashes and cuts itself. */
+  #recordFault(action: Intervention, text: string): void {
+    this.#watch.inflicted(text);
+    if (action.type === 'pause') {
+      const { node } = action;
+      this.#watch.begin('pause', [node - 1], `n${node} is paused`, () => this.paused.has(node));
+    } else if (action.type === 'delay') {
+      const { node, other, ms } = action;
+      const lasts = (): boolean => this.#delays.get(`${node} ${other}`) === ms;
+      this.#watch.begin('network', [node - 1, other - 1], `link delayed by ${ms} ms: n${node} – n${other}`, lasts);
+    }
   }
 
   #obstacleTo(action: Action): string | undefined {

@@ -6,6 +6,7 @@
  * no run.
  */
 import type { Recording } from '@kvorum/report';
+import type { Origin } from '../report/operation-traces.ts';
 import { recordRun } from '../report/record-run.ts';
 import { Recorder } from '../report/recorder.ts';
 import { Run } from '../run/run.ts';
@@ -44,8 +45,8 @@ export class Timeline {
     const { world } = run;
     this.plan = plan;
     this.run = run;
-    this.#recorder = new Recorder(world.processes.length, plan.protocol);
-    recordRun(this.#recorder, world, run.nemesis);
+    this.#recorder = new Recorder(plan.nodes, plan.protocol);
+    const watch = recordRun(this.#recorder, world, run.nemesis);
     this.#states = new ClusterStates(run, plan);
     const onTraced = (): void => this.#states.noteTrace();
     const onFault = (): void => this.#states.noteFaults(this.player);
@@ -59,16 +60,20 @@ export class Timeline {
       onDown: onFault,
       onTurn: (process) => this.#states.noteTurn(process),
     });
-    this.player = new Player(run, plan, onFault);
+    this.player = new Player(run, plan, watch, onFault);
   }
 
   /** What has happened so far, for the report page. */
   get recording(): Recording {
+    return this.#record(this.player.operations.origins);
+  }
+
+  #record(origins?: readonly Origin[]): Recording {
     const { name: scenario, summary, seed, protocol, nodes } = { ...shapeOf(this.plan), ...this.plan };
     const simulatedUs = this.run.world.schedule.nowUs;
     const calls = this.player.operations.all.map((each) => callAt(each, simulatedUs));
     const facts = { scenario, summary, seed, commit: '', options: { protocol, nodes }, replay: '', verdicts: [] };
-    return this.#recorder.finish({ ...facts, simulatedUs, calls });
+    return this.#recorder.finish({ ...facts, simulatedUs, calls }, origins);
   }
 
   frameAt(atMs: number, key: Key): Frame {
@@ -109,7 +114,8 @@ export class Timeline {
   }
 
   #analyse(group: number): Analysis {
-    const { recording, player } = this;
+    const { player } = this;
+    const recording = this.#record();
     const finding = firstFinding(player.operations.all);
     const lines: Line[] = [
       ...player.lines,

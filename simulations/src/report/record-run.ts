@@ -1,14 +1,14 @@
 /**
  * Connects a recorder to the watcher callbacks of a world and its nemesis. Call it before the first node starts:
  *
- *     const recorder = new Recorder(world.processes.length);
+ *     const recorder = new Recorder(world.options.nodes);
  *     recordRun(recorder, world, nemesis);
  *     ... the run ...
  *     const recording = recorder.finish({ scenario, summary, seed, ..., simulatedUs: world.schedule.nowUs });
  *     writeFileSync(file, writeReport(recording));
  *
  * A fault begins when the nemesis injects it. It ends when the world's state no longer shows it, which is checked after
- * each turn of a node.
+ * each turn of a node, and when a node stops, a process resumes or the nemesis heals.
  */
 import type { FaultKind } from '@kvorum/report';
 import type { Deed, Nemesis, FaultKind as NemesisKind } from '../faults/nemesis.ts';
@@ -21,8 +21,18 @@ import type { FaultHandle, Recorder } from './recorder.ts';
 /** The assumed delay of a lost frame, for drawing it. */
 const TYPICAL_DELAY_US = 300;
 
-export function recordRun(recorder: Recorder, world: World, nemesis: Nemesis): void {
-  new RunRecording(recorder, world, nemesis);
+/** For a caller that injects faults without the nemesis. */
+export interface RunWatch {
+  /** Counts a fault that is injected now. */
+  inflicted(text: string): void;
+  /** Begins a band, which ends once `lasts` returns false. */
+  begin(kind: FaultKind, processes: readonly ProcessId[], text: string, lasts: () => boolean): void;
+  /** Records the cuts that have begun, and the faults that have ended. */
+  look(): void;
+}
+
+export function recordRun(recorder: Recorder, world: World, nemesis: Nemesis): RunWatch {
+  return new RunRecording(recorder, world, nemesis);
 }
 
 interface OpenFault {
@@ -30,7 +40,7 @@ interface OpenFault {
   readonly lasts: () => boolean;
 }
 
-class RunRecording {
+class RunRecording implements RunWatch {
   readonly #recorder: Recorder;
   readonly #world: World;
   readonly #links = new Map<string, FaultHandle>();
@@ -53,33 +63,45 @@ class RunRecording {
       onDown: (process) => {
         this.#standing.delete(process);
         recorder.stopped(world.schedule.nowUs, process);
+        this.look();
       },
       onNote: (line) => this.#onNote(line),
     });
     nemesis.watch((deed) => this.#onDeed(deed));
   }
 
+  inflicted(text: string): void {
+    this.#recorder.inflicted(this.#world.schedule.nowUs, text, () => true);
+  }
+
+  begin(kind: FaultKind, processes: readonly ProcessId[], text: string, lasts: () => boolean): void {
+    const fromUs = this.#world.schedule.nowUs;
+    this.#open.push({ handle: this.#recorder.fault({ fromUs, kind, processes, text }), lasts });
+  }
+
   #onTurn(process: ProcessId): void {
     const { schedule, options } = this.#world;
     const node = this.#world.node(process);
     if (node === undefined) return;
+    this.#recorder.turned(schedule.nowUs, process);
     this.#recorder.identify(process, node.id);
     for (let group = 0; group <= options.partitions; group += 1) {
       const view = node.group(group);
       if (view !== undefined) this.#recorder.observe(schedule.nowUs, process, group, view);
     }
-    this.#look();
+    this.look();
   }
 
   #onNote(line: string): void {
     this.#recorder.note(this.#world.schedule.nowUs, line);
     for (const process of this.#standing)
       if (line === `${processName(process)} goes on`) this.#standing.delete(process);
+    if (line === 'healed' || line.endsWith(' goes on')) this.look();
   }
 
   /** Called just before the nemesis injects the fault. */
   #onDeed(deed: Deed): void {
-    this.#look();
+    this.look();
     const { kind, processes } = deed;
     const fromUs = this.#world.schedule.nowUs;
     this.#deedUs = fromUs;
@@ -90,10 +112,9 @@ class RunRecording {
     // Pausing a node that is down has no effect.
     const isVoid = kind === 'pause' && processes.every((process) => this.#world.node(process) === undefined);
     if (shown === undefined || isVoid) return;
-    const fault = { fromUs, kind: shown, processes, text };
     const lasts = this.#lastingOf(kind, processes);
-    if (lasts === undefined) this.#recorder.fault({ ...fault, toUs: fromUs });
-    else this.#open.push({ handle: this.#recorder.fault(fault), lasts });
+    if (lasts === undefined) this.#recorder.fault({ fromUs, toUs: fromUs, kind: shown, processes, text });
+    else this.begin(shown, processes, text, lasts);
   }
 
   /** Returns a function that tests whether the fault still lasts. Returns undefined for an instantaneous fault. */
@@ -102,22 +123,25 @@ class RunRecording {
     const [process = 0, other = 0] = processes;
     switch (kind) {
       case 'pause':
+      case 'client-pause':
         this.#standing.add(process);
         return () => this.#standing.has(process);
       case 'slow-disk':
-        return () => this.#world.disk(process).slowness !== 1;
+        return untilChanged(() => this.#world.disk(process).slowness, 1);
       case 'slow-reads':
         return () => processes.some((each) => this.#world.disk(each).readFault !== undefined);
       case 'full-disk':
         return () => this.#world.disk(process).full;
       case 'noise':
-        return () => isNoisy(network.faults);
+        return untilChanged(() => isNoisy(network.faults) && network.faults, false);
       case 'slow-link':
-        return () => network.isSlow(process, other);
+        return () => processes.some((from) => processes.some((to) => network.isSlow(from, to)));
+      case 'silent-link':
+        return () => network.isSilent(process, other);
       case 'client-cut':
         return () => this.#world.processes.some((node) => processes.some((client) => network.isCut(client, node)));
       case 'slow-reader':
-        return () => network.slowReaders.has(process);
+        return untilChanged(() => network.slowReaders.get(process), undefined);
       case 'clock-drift':
         return () => true;
       default:
@@ -125,8 +149,9 @@ class RunRecording {
     }
   }
 
-  #look(): void {
-    const { schedule, processes, network } = this.#world;
+  look(): void {
+    const { schedule, network } = this.#world;
+    const processes = this.#world.processes.slice(0, this.#recorder.nodes);
     const nowUs = schedule.nowUs;
     const sinceUs = this.#deedUs ?? nowUs;
     this.#deedUs = undefined;
@@ -151,6 +176,16 @@ class RunRecording {
       }
     }
   }
+}
+
+/** A fault that changes a setting lasts until the setting is healthy again, or another fault replaces it. */
+function untilChanged(setting: () => unknown, healthy: unknown): () => boolean {
+  // The first call comes after the fault has been injected.
+  let injected: unknown;
+  return () => {
+    injected ??= setting();
+    return injected !== healthy && setting() === injected;
+  };
 }
 
 function isNoisy({ delayUs, loss, duplication }: NetworkFaults): boolean {

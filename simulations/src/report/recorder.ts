@@ -14,7 +14,7 @@
  *     recorder.inflicted(nowUs, text, () => deed.fired);       // a fault is injected; the page counts these
  *     recorder.observe(nowUs, process, group, view);           // after a node did something; view: GroupView
  *     recorder.note(nowUs, 'healed');
- *     const recording = recorder.finish({ scenario, seed, ... });                    // once, at the end
+ *     const recording = recorder.finish({ scenario, seed, ... }, origins);           // at the end
  *
  * `message` is called once per copy of a frame, between nodes (`peer`) and on client connections (`request` and
  * `reply`), which joining nodes use too. It is called when the frame arrives, is dropped by a cut, or finds no
@@ -24,12 +24,15 @@
  * `observe` takes a replica's current state and records only changes, so it may be called at any time. A caller that
  * knows the exact times can call `leader` and `decided` instead.
  */
-import { METADATA_GROUP, METADATA_PROTOCOL } from '@kvorum/common';
+import { DecodeError, METADATA_GROUP, METADATA_PROTOCOL } from '@kvorum/common';
 import type { Term } from '@kvorum/consensus';
 import { formatTerm } from '@kvorum/consensus';
 import { processName } from '../world/process-name.ts';
-import type { Channel } from './frame-parts.ts';
+import { cluesOf } from './clues.ts';
+import type { Channel, Where } from './frame-parts.ts';
 import { framePartsOf } from './frame-parts.ts';
+import type { MessageClues, Origin } from './operation-traces.ts';
+import { traceOperations } from './operation-traces.ts';
 import type {
   Decision,
   Fate,
@@ -38,6 +41,7 @@ import type {
   Leadership,
   Link,
   Note,
+  OperationTrace,
   Part,
   RecordedFault,
   RecordedMessage,
@@ -92,11 +96,15 @@ interface Seen {
 }
 
 export class Recorder {
-  readonly #nodes: number;
+  /** The founders, and the spares that have started. */
+  #nodes: number;
   readonly #protocol: string;
   readonly #nodeIds = new Map<number, number>();
   readonly #parts = new Map<string, Part>();
   readonly #messages: RecordedMessage[] = [];
+  readonly #clues = new Map<RecordedMessage, MessageClues>();
+  /** The end of each node's latest turn. */
+  readonly #turnUs = new Map<number, number>();
   #droppedEvents = 0;
   readonly #faults: (RecordedFault & { toUs: number | undefined })[] = [];
   readonly #inflicted: (InflictedFault & { readonly happened: () => boolean })[] = [];
@@ -107,10 +115,14 @@ export class Recorder {
   /** By process and group. */
   readonly #seen = new Map<string, Seen>();
 
-  /** `protocol` is the partitions' replication protocol. */
+  /** `nodes` is the number of founders, and `protocol` the partitions' replication protocol. */
   constructor(nodes: number, protocol: string = METADATA_PROTOCOL) {
     this.#nodes = nodes;
     this.#protocol = protocol;
+  }
+
+  get nodes(): number {
+    return this.#nodes;
   }
 
   message({ sentUs, arrivedUs, from, to, channel, frame, fate }: MessageEvent): void {
@@ -119,10 +131,19 @@ export class Recorder {
       this.#droppedEvents += 1;
       return;
     }
-    const parts = framePartsOf(frame, { from, to, channel, protocol: this.#protocol }).map((part) =>
-      this.#intern(part),
-    );
-    this.#messages.push({ sentUs, arrivedUs, from, to, fate, parts });
+    const where = { from, to, channel, protocol: this.#protocol };
+    const parts = framePartsOf(frame, where).map((part) => this.#intern(part));
+    const message = { sentUs, arrivedUs, from, to, fate, parts };
+    this.#messages.push(message);
+    const clues = readableClues(frame, where);
+    // A message that arrives at the instant of a turn, but after it, waits for the next turn.
+    const readyUs = this.#turnUs.get(to) === arrivedUs ? arrivedUs + 1 : arrivedUs;
+    if (clues.some((clue) => clue !== undefined)) this.#clues.set(message, { clues, readyUs });
+  }
+
+  /** Records that the node has ended a turn of its event loop. */
+  turned(atUs: number, process: number): void {
+    this.#turnUs.set(process, atUs);
   }
 
   fault({ fromUs, toUs, kind, processes, links = [], text }: FaultEvent): FaultHandle {
@@ -149,6 +170,7 @@ export class Recorder {
   }
 
   started(atUs: number, process: number): void {
+    this.#nodes = Math.max(this.#nodes, process + 1);
     this.#down.get(process)?.end(atUs);
     this.#down.delete(process);
   }
@@ -195,7 +217,10 @@ export class Recorder {
     else this.#notes.push({ atUs, line });
   }
 
-  finish(facts: RunFacts): Recording {
+  /** With an origin for each of the calls, the recording has their traces. */
+  finish(facts: RunFacts, origins?: readonly Origin[]): Recording {
+    const messages = this.#messages.toSorted((a, b) => a.sentUs - b.sentUs || a.arrivedUs - b.arrivedUs);
+    const faults = this.#faults.toSorted((a, b) => a.fromUs - b.fromUs);
     return {
       ...facts,
       nodeNames: Array.from({ length: this.#nodes }, (_, process) => processName(process)),
@@ -204,14 +229,22 @@ export class Recorder {
       window: undefined,
       ledInTerms: this.#protocol === 'raft' ? this.#groupsWithKeys() : [],
       nodeIds: this.#nodeIds,
-      messages: this.#messages.toSorted((a, b) => a.sentUs - b.sentUs || a.arrivedUs - b.arrivedUs),
+      messages,
+      traces: origins && this.#traces(origins, messages, faults),
       droppedEvents: this.#droppedEvents,
-      faults: this.#faults.toSorted((a, b) => a.fromUs - b.fromUs),
+      faults,
       inflicted: this.#inflicted.filter(({ happened }) => happened()).map(({ atUs, text }) => ({ atUs, text })),
       leaderships: this.#leaderships,
       decisions: this.#decisions,
       notes: this.#notes,
     };
+  }
+
+  #traces(origins: readonly Origin[], messages: RecordedMessage[], faults: RecordedFault[]): OperationTrace[] {
+    const fullUs = messages.length < MESSAGES_MAX ? Infinity : (messages.at(-1)?.sentUs ?? 0);
+    return traceOperations(origins, messages, this.#clues, faults).map((trace, call) =>
+      (origins[call]?.toUs ?? 0) > fullUs ? { ...trace, doubt: 'cut' } : trace,
+    );
   }
 
   #groupsWithKeys(): number[] {
@@ -240,5 +273,15 @@ export class Recorder {
     if (known !== undefined) return known;
     this.#parts.set(name, part);
     return part;
+  }
+}
+
+/** A damaged frame has no clues, and neither has a frame of a joining node, which uses the client protocol. */
+function readableClues(frame: Uint8Array, where: Where): MessageClues['clues'] {
+  try {
+    return cluesOf(frame, where);
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+    return [];
   }
 }

@@ -11,6 +11,7 @@ import { decodeUtf8, encodeUtf8, KvorumError, operationTypes } from '@kvorum/com
 import type { KeyOperation as Operation, OperationResult } from '@kvorum/client/core';
 import type { Call, Observed, SumCall, Swapped } from '../checkers/index.ts';
 import { Complaints, operationComplaint } from '../checkers/index.ts';
+import type { Origin } from '../report/operation-traces.ts';
 import type { RandomStream } from '../world/random-stream.ts';
 import type { ProcessId } from '../world/network.ts';
 import type { SimulatedClient } from '../world/clients.ts';
@@ -78,6 +79,8 @@ type Outcome = OperationResult | KvorumError;
 
 export class Workload {
   readonly calls: Call[] = [];
+  /** One for each of `calls`. */
+  readonly origins: Origin[] = [];
   /** The node that answered each call. If a protocol reads locally, it keeps a client's order only at one node. */
   readonly servedBy = new Map<Call, NodeId>();
   /** The operations on sums, which are checked separately from `calls`. */
@@ -372,6 +375,8 @@ export class Workload {
       };
       const call = toCall(fields, operation, outcome);
       this.calls.push(call);
+      const { process } = client.connection.client;
+      this.origins.push({ process, operation, fromUs: invokedAt, toUs: this.#world.schedule.nowUs });
       if (!(outcome instanceof KvorumError)) this.servedBy.set(call, outcome.served.node);
       client.note(call);
       if (call.kind !== 'get' && typeof call.result === 'object') this.acknowledgedMs.push(this.#world.nowMs);

@@ -174,7 +174,8 @@ export class Network implements ConnectionNetwork {
   }
 
   isSlow(from: ProcessId, to: ProcessId): boolean {
-    return this.#slow.has(linkOf(from, to)) || this.isLimited(from, to);
+    const link = linkOf(from, to);
+    return (this.#slow.get(link) ?? 0) > 0 || this.#lossy.has(link) || this.isLimited(from, to);
   }
 
   isCut(from: ProcessId, to: ProcessId): boolean {
