@@ -24,6 +24,8 @@ function embeddedData(value: unknown): string {
 /** The content security policy. The page fetches nothing, whatever its data contains. */
 const POLICY = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:";
 
+export const TOUCH_HELP = 'pinch: zoom · drag: move · tap an arrow to read it';
+
 export interface PageParts {
   readonly title: string;
   /** The body as HTML. */
@@ -39,7 +41,7 @@ export function pageDocument({ title, body, data, script }: PageParts): string {
 <head>
 <meta charset="utf-8">
 <meta http-equiv="Content-Security-Policy" content="${POLICY}">
-<meta name="viewport" content="width=device-width">
+<meta name="viewport" content="width=device-width, initial-scale=1">
 <link rel="icon" href="data:,">
 <title>${escapeHtml(title)}</title>
 <style>${STYLE}</style>
@@ -68,7 +70,7 @@ select,button{font:inherit;font-size:13px;padding:3px 7px;border:1px solid #c3ca
 button{cursor:pointer}button:hover{background:#f2f4f7}.buttons button{margin-right:3px}
 main{display:grid;grid-template-columns:minmax(0,1fr) clamp(310px,24vw,430px);gap:22px}
 #pictures{min-width:0}section{min-width:0}canvas{display:block}
-#diagram,#operations,#close-up,.time{cursor:grab;touch-action:none}.strip canvas{cursor:ew-resize;touch-action:none}.grabbing{cursor:grabbing!important}
+#diagram,#operations,#close-up,.time{cursor:grab;touch-action:pan-y}.strip canvas{cursor:ew-resize;touch-action:pan-y}.grabbing{cursor:grabbing!important}
 #diagram:focus{outline:1px solid #c3cad2}
 .strip{margin-bottom:6px}.status{margin:4px 0 0}
 aside h2:first-child{margin-top:0;display:flex;justify-content:space-between;align-items:baseline}h2 .soft{font-weight:400}
@@ -86,8 +88,15 @@ aside h2:first-child{margin-top:0;display:flex;justify-content:space-between;ali
 #keys,#close-up-section{border-top:1px solid #dde2e7;margin-top:10px}#keys select{max-width:420px;font-weight:400;margin-left:8px}
 .columns{display:grid;grid-template-columns:repeat(2,minmax(0,1fr));gap:28px}.columns .name{font-size:18px;margin:4px 0 0}.outcome{font-size:16px;font-weight:600}
 .below{display:grid;grid-template-columns:minmax(0,5fr) minmax(0,6fr);gap:8px}.below h2{font-size:13px}
-@media (max-width:760px){.columns,.below{grid-template-columns:minmax(0,1fr)}}
+#selection{border-left:3px solid #1d2733;padding-left:10px}#selection-doubt{color:#b54708}#selection-messages{list-style:none;margin:4px 0 8px;padding:0;max-height:240px;overflow:auto;font-size:13px}
+#keys .buttons{display:inline-block;font-weight:400}h1,#summary,#verdicts li,#selection,#key-verdict,.row .what{overflow-wrap:anywhere}
+.touch{display:none}
+@media (pointer:coarse){.touch{display:inline}.mouse{display:none}select,button:not(.row){min-height:36px;min-width:36px;margin-block:2px}}
+@media (max-width:1000px){main,.below{grid-template-columns:minmax(0,1fr)}}
+@media (max-width:900px){.columns{grid-template-columns:minmax(0,1fr)}}
+@media (max-width:600px){body{padding:10px 8px 30px}#legend{grid-template-columns:minmax(0,1fr)}#verdicts ul{columns:1}#keys select{max-width:100%;margin-left:0}.figures span{display:inline-block}}
+@media (max-width:600px),(max-height:500px){nav{position:static}}
 ul.stuck{margin:4px 0;padding-left:20px}
-#tooltip{display:none;position:fixed;z-index:3;max-width:420px;background:#1d2733;color:#fff;font-size:12.5px;padding:7px 10px;border-radius:5px;pointer-events:none;overflow-wrap:anywhere}
+#tooltip{display:none;position:fixed;z-index:3;max-width:min(420px,96vw);background:#1d2733;color:#fff;font-size:12.5px;padding:7px 10px;border-radius:5px;pointer-events:none;overflow-wrap:anywhere}
 #tooltip div:last-child:not(:nth-child(2)){color:#c3cad2}
 `;

@@ -1,5 +1,5 @@
 /** The HTML around the pictures of a run. */
-import { escapeHtml, pageDocument } from './page-document.ts';
+import { escapeHtml, pageDocument, TOUCH_HELP } from './page-document.ts';
 import type { PageData } from './page/page-data.ts';
 
 export function pageShell(data: PageData, script: string): string {
@@ -17,7 +17,7 @@ export function pageShell(data: PageData, script: string): string {
     ...(hasElections ? [counted('changes', changes, 'leader change')] : []),
     counted('faults', data.inflicted.length, 'fault'),
     ...(keys.length > 0 || hasElections
-      ? [counted('operations', operations, 'operation'), counted('keys', keys.length, 'key')]
+      ? [counted('operations', operations, 'recorded operation'), counted('keys', keys.length, 'key')]
       : []),
   ];
   const part = about.isWhole
@@ -41,14 +41,20 @@ ${controls(hasElections, keys.length > 0, about.isWhole)}
   <div id="pictures">
     <section class="strip"><canvas id="overview"></canvas></section>
     <section><canvas id="diagram" tabindex="0" aria-label="space-time diagram"></canvas></section>
-    <p class="soft status"><span id="drawn"></span> · wheel: zoom · drag: move · keys: space, ← → + − 0 Home End${hasElections ? '; n, p: next, previous election' : ''} · point at an arrow to read it</p>
-    <section id="close-up-section"><h2 id="close-up-title"></h2><canvas id="close-up" aria-label="close-up of an election"></canvas></section>
+    <p class="soft status"><span id="drawn"></span><span class="touch"> · ${TOUCH_HELP}</span><span class="mouse"> · wheel: zoom · drag: move · keys: space, ← → + − 0 Home End${hasElections ? '; n, p: next, previous election' : ''} · point at an arrow to read it</span></p>
     <section id="keys"${hidden(keys.length > 0 || hasElections)}>
-      <h2>Operations on one key <select id="key" aria-label="key"></select></h2>
-      <div id="key-verdict"></div>
+      <h2>Operations on one key <select id="key" aria-label="key"></select> <span class="buttons"><button id="previous-operation">previous operation</button><button id="next-operation">next operation</button></span></h2>
       <canvas id="operations"></canvas>
+      <div id="selection" aria-live="polite" hidden>
+        <p><b id="selection-title"></b> <button id="unselect">clear selection</button></p>
+        <p id="selection-facts" class="soft"></p>
+        <p id="selection-doubt"></p>
+        <ul id="selection-messages"></ul>
+      </div>
+      <div id="key-verdict"></div>
       ${OPERATIONS_LEGEND}
     </section>
+    <section id="close-up-section"><h2 id="close-up-title"></h2><canvas id="close-up" aria-label="close-up of an election"></canvas></section>
   </div>
   <aside>
     <h2>What happens here <label class="soft"><input type="checkbox" id="log"> with log lines</label></h2>
@@ -100,7 +106,7 @@ function controls(hasElections: boolean, hasKeys: boolean, isWhole: boolean): st
 </nav>`;
 }
 
-const OPERATIONS_LEGEND = `<p class="soft">A bar reaches from the call of an operation to its answer. <b class="mark">◆</b> is the moment at which it takes effect in the order that was found, with its number in that order; the thin line follows the order. <i class="bar read"></i> read <i class="bar write"></i> write <i class="bar unknown"></i> no answer: may take effect later, or never <i class="bar failed"></i> certainly not applied <i class="bar stuck"></i> fits nowhere</p>`;
+const OPERATIONS_LEGEND = `<p class="soft">A bar reaches from the call of an operation to its answer. Select a bar to highlight its messages. <b class="mark">◆</b> is the moment at which it takes effect in the order that was found, with its number in that order; the thin line follows the order. <i class="bar read"></i> read <i class="bar write"></i> write <i class="bar unknown"></i> no answer: may take effect later, or never <i class="bar failed"></i> certainly not applied <i class="bar stuck"></i> fits nowhere</p>`;
 
 function legend(hasElections: boolean): string {
   if (!hasElections) return PLAIN_LEGEND;

@@ -18,7 +18,7 @@ export function reportData(recording: Recording): PageData {
   const { simulatedUs, nodeNames, nodeIds, decisions, window } = recording;
   const timelines = keyTimelines(recording.calls, simulatedUs).sort(byInterest);
   const keys = timelines
-    .map((timeline) => pageKey(recording.calls, timeline, window))
+    .map((timeline) => pageKey(recording, timeline))
     .filter(({ operations }) => operations.length > 0);
   const elections = electionsOf(recording);
   const faults = mergedFaults(recording);
@@ -173,7 +173,7 @@ function leaderSpans({ leaderships, simulatedUs }: Recording): LeaderSpan[] {
   });
 }
 
-function pageKey(calls: readonly Call[], timeline: KeyTimeline, window: RecordedWindow | undefined): PageKey {
+function pageKey({ calls, traces, window }: Recording, timeline: KeyTimeline): PageKey {
   const places = new Map(timeline.order.map((call, place) => [call, place]));
   const stuck = new Map(timeline.stuck.map(({ call, reason }) => [call, reason]));
   const operations = timeline.calls.flatMap((index): PageOperation[] => {
@@ -181,7 +181,8 @@ function pageKey(calls: readonly Call[], timeline: KeyTimeline, window: Recorded
     if (call === undefined) return [];
     const place = places.get(index) ?? -1;
     const effectUs = timeline.pointsUs[place] ?? -1;
-    const operation = pageOperation(call, place, effectUs, stuck.get(index) ?? '');
+    const { messages, doubt = '' } = traces?.[index] ?? { messages: [], doubt: 'untraced' };
+    const operation = { ...pageOperation(call, place, effectUs, stuck.get(index) ?? ''), messages, doubt };
     return window === undefined || overlaps(operation, window) ? [operation] : [];
   });
   return {
@@ -206,7 +207,12 @@ function stuckPoint(calls: readonly Call[], { stuck, pointsUs }: KeyTimeline): n
   return Number.isFinite(earliest) ? earliest : (pointsUs.at(-1) ?? 0);
 }
 
-function pageOperation(call: Call, place: number, effectUs: number, stuck: string): PageOperation {
+function pageOperation(
+  call: Call,
+  place: number,
+  effectUs: number,
+  stuck: string,
+): Omit<PageOperation, 'messages' | 'doubt'> {
   const { client, invokedAt, returnedAt, result } = call;
   const isUnknown = result === 'unknown';
   return {

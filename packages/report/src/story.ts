@@ -28,12 +28,12 @@ export function storyOf(
   const items: StoryItem[] = [];
   const nameOf = namesOf(recording);
   const inWords = wordsOf(recording);
-  const tell = (atUs: number, kind: StoryKind, group: number, text: string): void => {
+  const tell = (atUs: number, kind: StoryKind, group: number, text: string, untilUs?: number): void => {
     const about = group === NO_GROUP ? Number(/group (\d+)/.exec(text)?.[1] ?? NO_GROUP) : group;
-    items.push({ atUs, kind, group, text: inWords(about, text) });
+    items.push({ atUs, kind, group, text: inWords(about, text), ...(untilUs !== undefined && { untilUs }) });
   };
   for (const fault of faults) {
-    tell(fault.fromUs, 'fault', NO_GROUP, fault.text);
+    tell(fault.fromUs, 'fault', NO_GROUP, fault.text, fault.toUs);
     if (fault.toUs < recording.simulatedUs && fault.toUs > fault.fromUs)
       tell(fault.toUs, 'healed', NO_GROUP, endText(fault, nameOf));
   }

@@ -2,7 +2,7 @@
  * One self-contained page that shows runs side by side. All columns show the same window of time, so the runs can be
  * compared directly.
  */
-import { escapeHtml, pageDocument } from './page-document.ts';
+import { escapeHtml, pageDocument, TOUCH_HELP } from './page-document.ts';
 import { pageScript } from './page-script.ts';
 import type { ComparisonData } from './page/page-data.ts';
 import type { Moment } from './page/moment.ts';
@@ -38,7 +38,8 @@ export function writeComparison({ title, summary, replay, opening, runs }: Compa
 <nav>
   <span class="buttons"><button id="play" title="play what is shown (space)">▶ play</button><button id="earlier" title="earlier">←</button><button id="zoom-in" title="zoom in">+</button><button id="zoom-out" title="zoom out">−</button><button id="later" title="later">→</button><button id="whole">whole run</button><button id="home">reset view</button></span>
   <a id="moment" title="to keep or send">link to this moment</a>
-  <span class="soft">wheel: zoom · drag: move · keys: space, ← → + − 0 Home End · point at an arrow to read it</span>
+  <span class="soft touch">${TOUCH_HELP}</span>
+  <span class="soft mouse">wheel: zoom · drag: move · keys: space, ← → + − 0 Home End · point at an arrow to read it</span>
 </nav>
 <div class="columns">${runs.map(column).join('')}</div>
 <div id="tooltip"></div>`;

@@ -10,7 +10,9 @@ import { faultColor, styleOf } from './palette.ts';
 const ARROWS_MAX = 2500;
 const LABELS_MAX = 70;
 const HEADS_MAX = 900;
-const POINTER_PX = 7;
+const POINTER_PX = window.matchMedia('(pointer: coarse)').matches ? 16 : 7;
+/** The opacity of the other messages while an operation is selected. */
+const DIMMED = 0.15;
 /** The arrow of an undelivered message ends this far before its receiver's line. */
 const LOST_PX = 12;
 /** Index of 'delivered' and of 'repeated' among the fates. */
@@ -21,6 +23,8 @@ export interface Box {
   readonly y: number;
   readonly w: number;
 }
+
+type OfKind = readonly [kind: string, indices: readonly number[]];
 
 export class Arrows {
   readonly #table: MessageTable;
@@ -56,7 +60,7 @@ export class Arrows {
     this.drawnCount = 0;
     for (const i of visible) {
       // Sample by index rather than by count, so that the same arrows stay while the window moves.
-      if (i % (table.isImportant(i) ? rareStride : this.stride) !== 0) continue;
+      if (i % (table.isImportant(i) ? rareStride : this.stride) !== 0 && !table.selected.has(i)) continue;
       const kind = table.kindName(i);
       const same = this.#drawn.get(kind);
       if (same === undefined) this.#drawn.set(kind, [i]);
@@ -67,11 +71,33 @@ export class Arrows {
 
   /** Draws the chosen arrows. Their labels avoid the boxes in `written`. */
   draw(surface: Surface, group: number, written: readonly Box[]): void {
-    const kinds = [...this.#drawn.keys()].sort((a, b) => Number(styleOf(a).important) - Number(styleOf(b).important));
+    const { context } = surface;
+    const { selected } = this.#table;
+    const drawn = [...this.#drawn].sort(([a], [b]) => Number(styleOf(a).important) - Number(styleOf(b).important));
     const dense = this.drawnCount > HEADS_MAX;
-    for (const kind of kinds) this.#drawKind(surface.context, kind, dense);
-    this.#drawFailed(surface.context);
-    if (this.drawnCount <= LABELS_MAX * 4) this.#drawLabels(surface, group, written);
+    for (const [kind, indices] of drawn) {
+      const { important } = styleOf(kind);
+      const isFaint = dense && !important;
+      context.globalAlpha = selected.size > 0 ? DIMMED : isFaint ? 0.35 : 1;
+      this.#drawKind(context, kind, indices, important ? 2 : 1, !isFaint);
+    }
+    context.globalAlpha = selected.size > 0 ? DIMMED : 1;
+    this.#drawFailed(context, drawn);
+    context.globalAlpha = 1;
+    if (selected.size > 0) {
+      const own = drawn.map(([kind, indices]): OfKind => [kind, indices.filter((i) => selected.has(i))]);
+      for (const [kind, indices] of own) this.#drawKind(context, kind, indices, 2.5, true);
+      this.#drawFailed(context, own);
+      this.#drawLabels(surface, group, written, own);
+    } else if (this.drawnCount <= LABELS_MAX * 4) {
+      const few = this.drawnCount <= LABELS_MAX;
+      this.#drawLabels(
+        surface,
+        group,
+        written,
+        [...this.#drawn].filter(([kind]) => few || styleOf(kind).important),
+      );
+    }
   }
 
   /** The message under the pointer, or -1. */
@@ -101,13 +127,17 @@ export class Arrows {
     context.stroke();
   }
 
-  #drawKind(context: CanvasRenderingContext2D, kind: string, dense: boolean): void {
-    const { color, important } = styleOf(kind);
-    const indices = this.#drawn.get(kind) ?? [];
+  #drawKind(
+    context: CanvasRenderingContext2D,
+    kind: string,
+    indices: readonly number[],
+    widthPx: number,
+    hasHeads: boolean,
+  ): void {
+    const { color } = styleOf(kind);
     context.strokeStyle = color;
     context.fillStyle = color;
-    context.lineWidth = important ? 2 : 1;
-    context.globalAlpha = dense && !important ? 0.35 : 1;
+    context.lineWidth = widthPx;
     context.beginPath();
     for (const i of indices) {
       const [x1, y1, x2, y2] = this.#line(i);
@@ -115,22 +145,21 @@ export class Arrows {
       context.lineTo(x2, y2);
     }
     context.stroke();
-    if (!dense || important) {
+    if (hasHeads) {
       context.beginPath();
       for (const i of indices) {
-        if (ARRIVING.includes(numberAt(this.#table.fate, i))) headPath(context, ...this.#line(i), important ? 8 : 6);
+        if (ARRIVING.includes(numberAt(this.#table.fate, i))) headPath(context, ...this.#line(i), 4 + 2 * widthPx);
       }
       context.fill();
     }
-    context.globalAlpha = 1;
   }
 
   /** Draws a cross at the end of each undelivered message. */
-  #drawFailed(context: CanvasRenderingContext2D): void {
+  #drawFailed(context: CanvasRenderingContext2D, drawn: readonly OfKind[]): void {
     context.strokeStyle = faultColor;
     context.lineWidth = 1.5;
     context.beginPath();
-    for (const indices of this.#drawn.values()) {
+    for (const [, indices] of drawn) {
       for (const i of indices) {
         if (ARRIVING.includes(numberAt(this.#table.fate, i))) continue;
         const [, , x, y] = this.#line(i);
@@ -143,14 +172,11 @@ export class Arrows {
     context.stroke();
   }
 
-  #drawLabels(surface: Surface, group: number, written: readonly Box[]): void {
+  #drawLabels(surface: Surface, group: number, written: readonly Box[], drawn: readonly OfKind[]): void {
     const { context } = surface;
     const taken: Box[] = [...written];
     const { left, right } = this.#scale;
-    const few = this.drawnCount <= LABELS_MAX;
-    const labelled = [...this.#drawn.entries()]
-      .filter(([kind]) => few || styleOf(kind).important)
-      .sort(([a], [b]) => Number(styleOf(b).important) - Number(styleOf(a).important));
+    const labelled = drawn.toSorted(([a], [b]) => Number(styleOf(b).important) - Number(styleOf(a).important));
     context.lineWidth = 4;
     context.strokeStyle = 'rgba(255,255,255,0.9)';
     for (const [kind, indices] of labelled) {

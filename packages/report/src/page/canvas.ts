@@ -5,6 +5,12 @@ import type { TimeWindow } from './time-window.ts';
 
 export const FONT = '12px system-ui, -apple-system, "Segoe UI", Roboto, "DejaVu Sans", sans-serif';
 
+/** The width of the names to the left of each picture. */
+export const GUTTER_PX = window.matchMedia('(max-width: 600px)').matches ? 88 : 112;
+
+/** A pointer that moves less than this between press and release has clicked, not dragged. */
+const CLICK_PX = 5;
+
 export function element(id: string): HTMLElement {
   const found = document.getElementById(id);
   if (found === null) throw new Error(`the page has no #${id}`);
@@ -148,11 +154,18 @@ export function oncePerFrame(run: () => void): () => void {
 }
 
 /**
- * Adds the mouse controls of every picture with a time scale. The wheel zooms at the pointer; a horizontal wheel or a
- * drag pans.
+ * Adds the controls of every picture with a time scale. The wheel or a pinch zooms at the pointer; a horizontal wheel or
+ * a drag pans. `onClick` is called for a click or a tap that has moved nothing.
  */
-export function steer(canvas: HTMLCanvasElement, time: TimeWindow, scale: TimeScale): void {
-  let grabbedUs: number | undefined;
+export function steer(
+  canvas: HTMLCanvasElement,
+  time: TimeWindow,
+  scale: TimeScale,
+  onClick: (event: MouseEvent) => void,
+): void {
+  /** The position of each pressed pointer. */
+  const pressed = new Map<number, number>();
+  let movedPx = 0;
   canvas.addEventListener(
     'wheel',
     (event) => {
@@ -167,16 +180,30 @@ export function steer(canvas: HTMLCanvasElement, time: TimeWindow, scale: TimeSc
     { passive: false },
   );
   canvas.addEventListener('pointerdown', (event) => {
-    if (event.button !== 0 || event.offsetX < scale.left) return;
+    if (event.button !== 0) return;
     canvas.setPointerCapture(event.pointerId);
     canvas.classList.add('grabbing');
-    grabbedUs = scale.us(event.offsetX);
+    if (pressed.size === 0) movedPx = 0;
+    pressed.set(event.pointerId, event.offsetX);
   });
-  canvas.addEventListener('pointermove', (event) => {
-    if (grabbedUs !== undefined) time.pan(grabbedUs - scale.us(event.offsetX));
+  canvas.addEventListener('pointermove', ({ pointerId, offsetX: x }) => {
+    const before = pressed.get(pointerId);
+    if (before === undefined) return;
+    pressed.set(pointerId, x);
+    movedPx += Math.abs(x - before);
+    const [, other] = [...pressed].find(([id]) => id !== pointerId) ?? [];
+    if (other === undefined) time.pan(scale.us(before) - scale.us(x));
+    else
+      time.zoom(
+        scale.us(other),
+        Math.max(CLICK_PX, Math.abs(before - other)) / Math.max(CLICK_PX, Math.abs(x - other)),
+      );
   });
-  const release = (): void => {
-    grabbedUs = undefined;
+  canvas.addEventListener('click', (event) => {
+    if (movedPx < CLICK_PX) onClick(event);
+  });
+  const release = ({ pointerId }: PointerEvent): void => {
+    pressed.delete(pointerId);
     canvas.classList.remove('grabbing');
   };
   canvas.addEventListener('pointerup', release);

@@ -4,7 +4,7 @@
  */
 import type { Box } from './arrows.ts';
 import { Arrows, overlaps } from './arrows.ts';
-import { firstAtLeast, numberAt, secondsText, Surface, ticks, TimeScale } from './canvas.ts';
+import { firstAtLeast, GUTTER_PX, numberAt, secondsText, Surface, ticks, TimeScale } from './canvas.ts';
 import { FaultStrip } from './fault-strip.ts';
 import type { MessageFilter, MessageTable } from './message-table.ts';
 import type { LeaderSpan, PageData, PageElection, PageFault } from './page-data.ts';
@@ -23,7 +23,6 @@ import {
 } from './palette.ts';
 import type { TimeWindow } from './time-window.ts';
 
-const GUTTER_PX = 112;
 const AXIS_PX = 24;
 const ELECTION_ROW_PX = 14;
 const SERVED_PX = 40;

@@ -74,7 +74,9 @@ export function drawLinks(id: string, { data, table }: Shown, atUs: number, grou
       stroke: isDown ? '#bbb' : inkColor,
       'stroke-width': 1.5,
     });
-    const role = isDown ? 'down' : led === undefined ? '' : believes ? 'thinks it leads' : 'leads';
+    const hasCrashed = faults.some(({ kind, processes }) => kind === 'crash' && processes.includes(process));
+    const absence = hasCrashed ? 'down' : 'paused';
+    const role = isDown ? absence : led === undefined ? '' : believes ? 'thinks it leads' : 'leads';
     const right = x >= CENTER_X;
     const anchor = right ? 'start' : 'end';
     label(svg, name, x + (right ? 16 : -16), y + (role === '' ? 4 : -2), isDown ? '#999' : inkColor, 13, anchor);

@@ -11,9 +11,10 @@ import { Navigation } from './navigation.ts';
 import { OperationsView } from './operations-view.ts';
 import { Overview } from './overview.ts';
 import { readData } from './packed-data.ts';
-import type { PageData, PageElection, PageKey } from './page-data.ts';
+import type { PageData, PageElection, PageKey, PageOperation } from './page-data.ts';
 import { groupColor } from './palette.ts';
 import { explain } from './pointing.ts';
+import { explainOperation, spanOf } from './selection.ts';
 import type { JumpTarget } from './story-panel.ts';
 import { jumpTargets, StoryPanel } from './story-panel.ts';
 import { TimeWindow } from './time-window.ts';
@@ -97,7 +98,7 @@ class ReportPage {
       opening,
       show: (moment) => this.#show(moment),
       onMove: this.#redraw,
-      keys: { n: () => this.#nextElection(1), p: () => this.#nextElection(-1) },
+      keys: { n: () => this.#nextElection(1), p: () => this.#nextElection(-1), Escape: () => this.#select(undefined) },
     });
     window.kvorumReport = {
       window: () => ({ fromUs: this.#time.fromUs, toUs: this.#time.toUs }),
@@ -108,6 +109,7 @@ class ReportPage {
         shown: this.#table.shown,
         arrows: this.#diagram.drawnArrows,
         bars: this.#operations.drawnBars,
+        highlighted: this.#table.selected.size,
       }),
     };
   }
@@ -143,10 +145,12 @@ class ReportPage {
 
   #refilter(): void {
     const group = Number(select('group').value);
+    const table = this.#table;
     const filter = { group, heartbeats: checkbox('heartbeats').checked, clients: checkbox('clients').checked };
-    this.#table.filter(filter);
+    table.filter(filter);
+    const needsClientLane = [...table.selected.keys()].some((index) => table.isClients(index));
     for (const diagram of [this.#diagram, this.#closeUp]) {
-      diagram.filter = filter;
+      diagram.filter = { ...filter, clients: filter.clients || needsClientLane };
       diagram.hovered = -1;
     }
     this.#overview.group = group;
@@ -204,8 +208,25 @@ class ReportPage {
     if (key === undefined) return;
     select('key').value = String(index);
     this.#operations.choose(index);
+    if (this.#operations.selected !== undefined) this.#select(undefined);
     element('key-verdict').replaceChildren(...keyVerdict(key));
     this.#redraw();
+  }
+
+  /** Highlights the operation's messages, and moves the view to them. Undefined ends the selection. */
+  #select(operation: PageOperation | undefined): void {
+    const table = this.#table;
+    this.#operations.selected = operation;
+    table.selected = new Map(operation?.messages);
+    this.#chooseGroup(table.selectedGroup < 0 ? this.#group : table.selectedGroup);
+    explainOperation(this.#data, table, operation);
+    if (operation === undefined) return;
+    hideTooltip();
+    this.#time.show(...spanOf(table, operation));
+  }
+
+  #selectNeighbour(direction: 1 | -1): void {
+    this.#select(this.#operations.neighbour(direction) ?? this.#operations.selected);
   }
 
   #jump(target: JumpTarget): void {
@@ -229,6 +250,9 @@ class ReportPage {
       addOption('key', String(index), `${key}: ${operations.length} operations, ${verdictText(verdict)}`);
     });
     select('key').addEventListener('change', () => this.#chooseKey(Number(select('key').value)));
+    element('previous-operation').addEventListener('click', () => this.#selectNeighbour(-1));
+    element('next-operation').addEventListener('click', () => this.#selectNeighbour(1));
+    element('unselect').addEventListener('click', () => this.#select(undefined));
     for (const [name, targets] of Object.entries(jumpTargets(this.#data))) this.#fillJumps(`jump-${name}`, targets);
     element('legend-groups').replaceChildren(...groups.map(groupSwatch));
   }
@@ -260,10 +284,12 @@ class ReportPage {
     point(this.#diagram, this.#time);
     point(this.#closeUp, this.#closeUpTime);
     const bars = this.#operations.canvas;
-    steer(bars, this.#time, this.#operations.scale);
+    steer(bars, this.#time, this.#operations.scale, (event) =>
+      this.#select(this.#operations.at(event.offsetX, event.offsetY)),
+    );
     bars.addEventListener('pointermove', (event) => {
       const operation = this.#operations.at(event.offsetX, event.offsetY);
-      if (operation === undefined) hideTooltip();
+      if (operation === undefined || event.pointerType === 'touch') hideTooltip();
       else showTooltip(event.clientX, event.clientY, operationLines(operation));
     });
     bars.addEventListener('pointerleave', hideTooltip);

@@ -67,6 +67,8 @@ export class MessageTable {
   readonly #important: boolean[];
   #longestUs = 0;
   #shown = 0;
+  /** The messages of the selected operation, each with the part that serves it. They pass every filter. */
+  selected: ReadonlyMap<number, number> = new Map();
 
   constructor(data: PageData) {
     const { messages, kinds } = data;
@@ -101,7 +103,7 @@ export class MessageTable {
   filter(filter: MessageFilter): void {
     this.#shown = 0;
     for (let i = 0; i < this.count; i += 1) {
-      const kind = this.#kindOf(i, filter);
+      const kind = this.#selectedPart(i)?.[0] ?? this.#kindOf(i, filter);
       this.shownKind[i] = kind;
       if (kind !== HIDDEN) this.#shown += 1;
     }
@@ -142,12 +144,25 @@ export class MessageTable {
 
   /** The text of the part whose kind the message is drawn as. */
   label(index: number, group: number): string {
+    const selected = this.#selectedPart(index);
+    if (selected !== undefined) return selected[2];
     const kind = numberAt(this.shownKind, index);
     for (let at = numberAt(this.#partsFrom, index); at < numberAt(this.#partsFrom, index + 1); at += 1) {
       const [partKind, partGroup, text] = this.#part(at);
       if (partKind === kind && (group < 0 || partGroup < 0 || partGroup === group)) return this.#shortened(text);
     }
     return '';
+  }
+
+  /** The group of the selected operation, or -1. */
+  get selectedGroup(): number {
+    const groups = [...this.selected.keys()].map((index) => this.#selectedPart(index)?.[1] ?? -1);
+    return groups.find((group) => group >= 0) ?? -1;
+  }
+
+  #selectedPart(index: number): PageData['parts'][number] | undefined {
+    const part = this.selected.get(index);
+    return part === undefined ? undefined : this.#part(numberAt(this.#partsFrom, index) + part);
   }
 
   /** Truncates the labels of a protocol that the page does not know, because they list all fields and may be long. */

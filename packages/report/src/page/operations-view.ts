@@ -2,12 +2,11 @@
  * The operations of one key. Each is a bar from invocation to return, with a mark where it takes effect in the
  * linearization. Without a linearization, the view shows where the longest order ends, and why.
  */
-import { numberAt, secondsText, Surface, ticks, TimeScale } from './canvas.ts';
+import { GUTTER_PX, numberAt, secondsText, Surface, ticks, TimeScale } from './canvas.ts';
 import type { PageData, PageKey, PageOperation } from './page-data.ts';
 import { gridColor, inkColor, softColor } from './palette.ts';
 import type { TimeWindow } from './time-window.ts';
 
-const OPERATIONS_LEFT_PX = 112;
 const OPERATIONS_TOP_PX = 42;
 const ROW_PX = 24;
 const BAR_PX = 16;
@@ -38,11 +37,12 @@ export class OperationsView {
   #numberedX = 0;
   /** The number of bars in the last drawing. */
   drawnBars = 0;
+  selected: PageOperation | undefined;
 
   constructor(data: PageData, time: TimeWindow) {
     this.#data = data;
     this.#time = time;
-    this.scale = new TimeScale(time, OPERATIONS_LEFT_PX);
+    this.scale = new TimeScale(time, GUTTER_PX);
   }
 
   get canvas(): HTMLCanvasElement {
@@ -58,14 +58,23 @@ export class OperationsView {
     this.#rows = this.#placed.reduce((most, { row }) => Math.max(most, row + 1), ROWS_MIN);
   }
 
+  /** The operation after or before the selected one. Without a selection, the nearest from the window's start. */
+  neighbour(direction: 1 | -1): PageOperation | undefined {
+    const operations = this.#key?.operations ?? [];
+    if (this.selected !== undefined) return operations[operations.indexOf(this.selected) + direction];
+    const { fromUs } = this.#time;
+    const first = operations.find(({ invokedUs }) => invokedUs >= fromUs) ?? operations.at(-1);
+    return direction > 0 ? first : (operations.findLast(({ invokedUs }) => invokedUs < fromUs) ?? first);
+  }
+
   at(x: number, y: number): PageOperation | undefined {
-    if (x < OPERATIONS_LEFT_PX) return undefined;
+    if (x < GUTTER_PX) return undefined;
     const us = this.scale.us(x);
     const row = Math.floor((y - OPERATIONS_TOP_PX) / ROW_PX);
-    const slack = (this.#time.widthUs / this.#surface.width) * 4;
-    return this.#placed.find(
-      (one) => one.row === row && us >= one.operation.invokedUs - slack && us <= one.endUs + slack,
-    )?.operation;
+    const slack = (this.#time.widthUs / this.#surface.width) * 8;
+    const distance = ({ operation, endUs }: Placed): number => Math.max(operation.invokedUs - us, us - endUs, 0);
+    const near = this.#placed.filter((one) => one.row === row && distance(one) <= slack);
+    return near.sort((a, b) => distance(a) - distance(b))[0]?.operation;
   }
 
   draw(): void {
@@ -76,7 +85,7 @@ export class OperationsView {
     this.#drawGrid();
     context.save();
     context.beginPath();
-    context.rect(OPERATIONS_LEFT_PX, 0, surface.width - OPERATIONS_LEFT_PX, surface.height);
+    context.rect(GUTTER_PX, 0, surface.width - GUTTER_PX, surface.height);
     context.clip();
     const shown = this.#placed.filter(
       ({ operation, endUs }) => operation.invokedUs <= this.#time.toUs && endUs >= this.#time.fromUs,
@@ -91,12 +100,7 @@ export class OperationsView {
     surface.text('takes effect', 6, 24, softColor);
     surface.text('operations', 6, OPERATIONS_TOP_PX + ROW_PX / 2, inkColor);
     if (shown.length === 0) {
-      surface.text(
-        'no operation on this key in this stretch of time',
-        OPERATIONS_LEFT_PX + 12,
-        OPERATIONS_TOP_PX + 12,
-        softColor,
-      );
+      surface.text('no operation on this key here', GUTTER_PX + 12, OPERATIONS_TOP_PX + 12, softColor);
     }
   }
 
@@ -107,7 +111,7 @@ export class OperationsView {
       const x = Math.round(this.scale.x(us)) + 0.5;
       surface.context.fillStyle = gridColor;
       surface.context.fillRect(x, 14, 1, surface.height);
-      if (x > OPERATIONS_LEFT_PX + 20 && x < this.scale.right - 24) {
+      if (x > GUTTER_PX + 20 && x < this.scale.right - 24) {
         surface.text(secondsText(us, stepUs), x, 7, softColor, 'center');
       }
     }
@@ -131,11 +135,16 @@ export class OperationsView {
       context.lineWidth = 1.5;
       context.strokeRect(x, y, width, BAR_PX);
     }
+    if (operation === this.selected) {
+      context.strokeStyle = inkColor;
+      context.lineWidth = 2;
+      context.strokeRect(x, y, width, BAR_PX);
+    }
     if (outcome === 'unknown') {
       context.fillStyle = '#862e9c';
       for (let dash = x + width; dash < x + width + 18; dash += 6) context.fillRect(dash, y + BAR_PX / 2, 3, 1.5);
     }
-    const from = Math.max(x, OPERATIONS_LEFT_PX) + 4;
+    const from = Math.max(x, GUTTER_PX) + 4;
     const label = outcome === 'ok' ? operation.label : `${operation.label} (${outcome})`;
     surface.fittedText(label, from, y + BAR_PX / 2, Math.min(x + width, this.scale.right) - from - 2, inkColor);
   }
@@ -149,7 +158,7 @@ export class OperationsView {
     let moved = false;
     for (const { operation, row } of this.#byPlace) {
       const x = this.scale.x(operation.effectUs);
-      if (x < OPERATIONS_LEFT_PX - 400 || x > this.scale.right + 400) continue;
+      if (x < GUTTER_PX - 400 || x > this.scale.right + 400) continue;
       if (moved) context.lineTo(x, this.#rowY(row));
       else context.moveTo(x, this.#rowY(row));
       moved = true;
@@ -160,7 +169,7 @@ export class OperationsView {
   #drawEffect({ operation, row }: Placed): void {
     const { context } = this.#surface;
     const x = this.scale.x(operation.effectUs);
-    if (x < OPERATIONS_LEFT_PX || x > this.scale.right) return;
+    if (x < GUTTER_PX || x > this.scale.right) return;
     const y = this.#rowY(row);
     context.fillStyle = '#2b8a3e';
     context.beginPath();
@@ -173,7 +182,7 @@ export class OperationsView {
     context.fillRect(x - 0.5, 30, 1, 6);
     const number = String(operation.place + 1);
     const half = number.length * 4;
-    if (x - this.#numberedX < 2 * half + 4 || x - half < OPERATIONS_LEFT_PX || x + half > this.#surface.width) return;
+    if (x - this.#numberedX < 2 * half + 4 || x - half < GUTTER_PX || x + half > this.#surface.width) return;
     this.#numberedX = x;
     this.#surface.text(number, x, 24, '#2b8a3e', 'center');
   }
@@ -184,7 +193,7 @@ export class OperationsView {
     const surface = this.#surface;
     const { context } = surface;
     const x = this.scale.x(key.stuckUs);
-    if (x < OPERATIONS_LEFT_PX || x > this.scale.right) return;
+    if (x < GUTTER_PX || x > this.scale.right) return;
     context.fillStyle = '#e00';
     context.fillRect(x - 1, 14, 2, surface.height);
     const label = key.verdict === 'violation' ? 'no linearization goes on past here' : 'the search gave up here';

@@ -2,14 +2,13 @@
  * The whole run in one strip: leaders, faults, elections and the volume of messages. A draggable frame marks the window
  * that the other pictures show.
  */
-import { numberAt, secondsText, Surface, ticks } from './canvas.ts';
+import { GUTTER_PX, numberAt, secondsText, Surface, ticks } from './canvas.ts';
 import type { MessageTable } from './message-table.ts';
 import type { PageData } from './page-data.ts';
 import { faultColor, groupColor, inkColor, leaderColor, lineColor, softColor } from './palette.ts';
 import type { TimeWindow } from './time-window.ts';
 
 const OVERVIEW_PX = 74;
-const OVERVIEW_LEFT_PX = 112;
 const EDGE_PX = 6;
 
 type Grip = 'from' | 'to' | 'all';
@@ -53,7 +52,7 @@ export class Overview {
     }
     const [x, end] = [this.#x(this.#time.fromUs), this.#x(this.#time.toUs)];
     context.fillStyle = 'rgba(29,39,51,0.09)';
-    context.fillRect(OVERVIEW_LEFT_PX, 0, x - OVERVIEW_LEFT_PX, 56);
+    context.fillRect(GUTTER_PX, 0, x - GUTTER_PX, 56);
     context.fillRect(end, 0, this.#right - end, 56);
     context.strokeStyle = '#1d2733';
     context.lineWidth = 1.5;
@@ -69,11 +68,11 @@ export class Overview {
   }
 
   #x(us: number): number {
-    return OVERVIEW_LEFT_PX + ((us - this.#time.beginUs) / this.#spanUs) * (this.#right - OVERVIEW_LEFT_PX);
+    return GUTTER_PX + ((us - this.#time.beginUs) / this.#spanUs) * (this.#right - GUTTER_PX);
   }
 
   #us(x: number): number {
-    return this.#time.beginUs + ((x - OVERVIEW_LEFT_PX) / (this.#right - OVERVIEW_LEFT_PX)) * this.#spanUs;
+    return this.#time.beginUs + ((x - GUTTER_PX) / (this.#right - GUTTER_PX)) * this.#spanUs;
   }
 
   #drawRun(): void {
@@ -82,7 +81,7 @@ export class Overview {
     const { context } = surface;
     context.save();
     context.beginPath();
-    context.rect(OVERVIEW_LEFT_PX - 2, 0, this.#right - OVERVIEW_LEFT_PX + 4, OVERVIEW_PX);
+    context.rect(GUTTER_PX - 2, 0, this.#right - GUTTER_PX + 4, OVERVIEW_PX);
     context.clip();
     for (const { fromUs, toUs } of this.#data.faults) {
       context.fillStyle = 'rgba(201,42,42,0.28)';
@@ -120,7 +119,7 @@ export class Overview {
 
   #drawDensity(): void {
     const { context } = this.#surface;
-    const columns = new Uint32Array(Math.max(1, Math.ceil((this.#right - OVERVIEW_LEFT_PX) / 2)));
+    const columns = new Uint32Array(Math.max(1, Math.ceil((this.#right - GUTTER_PX) / 2)));
     const perUs = columns.length / this.#spanUs;
     for (let i = 0; i < this.#table.count; i += 1) {
       if (!this.#table.isShown(i)) continue;
@@ -134,10 +133,10 @@ export class Overview {
     context.fillStyle = '#e3e8ee';
     columns.forEach((count, i) => {
       const high = (count / most) * 42;
-      context.fillRect(OVERVIEW_LEFT_PX + i * 2, 56 - high, 2, high);
+      context.fillRect(GUTTER_PX + i * 2, 56 - high, 2, high);
     });
     context.fillStyle = lineColor;
-    context.fillRect(OVERVIEW_LEFT_PX, 56, this.#right - OVERVIEW_LEFT_PX, 1);
+    context.fillRect(GUTTER_PX, 56, this.#right - GUTTER_PX, 1);
   }
 
   #listen(): void {

@@ -106,6 +106,8 @@ export interface StoryItem {
   /** -1 if the item concerns no particular group. */
   readonly group: number;
   readonly text: string;
+  /** When a fault ends. Absent for other items. */
+  readonly untilUs?: number;
 }
 
 export interface PageKey {
@@ -137,6 +139,10 @@ export interface PageOperation {
   readonly place: number;
   /** Why the operation cannot come next where the order ends. Empty unless it is a candidate for that position. */
   readonly stuck: string;
+  /** The messages that serve the operation, each with the index of the part that does. */
+  readonly messages: readonly (readonly [message: number, part: number])[];
+  /** Why `messages` may be inexact: a `TraceDoubt`, or `untraced`. Empty if it is exact. */
+  readonly doubt: string;
 }
 
 /** What the page shows first. */

@@ -16,7 +16,6 @@ export interface Explained {
 
 export function explain(diagram: Diagram, time: TimeWindow, { data, table, redraw, onPoint }: Explained): void {
   const { canvas, scale } = diagram;
-  steer(canvas, time, scale);
   let pointed: number | undefined;
   const tell = oncePerFrame(() => onPoint(pointed));
   const hover = (index: number): void => {
@@ -24,7 +23,7 @@ export function explain(diagram: Diagram, time: TimeWindow, { data, table, redra
     diagram.hovered = index;
     redraw();
   };
-  canvas.addEventListener('pointermove', (event) => {
+  const point = (event: MouseEvent): void => {
     const index = diagram.messageAt(event.offsetX, event.offsetY);
     const fault = diagram.faultAt(event.offsetX, event.offsetY);
     pointed = Math.max(event.offsetX, scale.left);
@@ -36,7 +35,13 @@ export function explain(diagram: Diagram, time: TimeWindow, { data, table, redra
       const times = `${secondsText(fault.fromUs, 100)} to ${secondsText(fault.toUs, 100)}`;
       showTooltip(event.clientX, event.clientY, [fault.text, times]);
     } else hideTooltip();
+  };
+  // A finger cannot hover, so a tap points too.
+  steer(canvas, time, scale, point);
+  canvas.addEventListener('pointermove', (event) => {
+    if (event.pointerType !== 'touch') point(event);
   });
+  window.addEventListener('scroll', hideTooltip);
   canvas.addEventListener('pointerleave', () => {
     pointed = undefined;
     hideTooltip();

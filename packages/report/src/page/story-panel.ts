@@ -4,8 +4,6 @@ import type { PageData, StoryItem } from './page-data.ts';
 import type { TimeWindow } from './time-window.ts';
 
 const ROWS_MAX = 60;
-/** The number of faults from before the window that are listed as context. */
-const EARLIER_MAX = 2;
 
 export interface JumpTarget {
   readonly fromUs: number;
@@ -33,12 +31,12 @@ export class StoryPanel {
       (item) => (group < 0 || item.group < 0 || item.group === group) && (withNotes || item.kind !== 'note'),
     );
     const inside = concerned.filter(({ atUs }) => atUs >= fromUs && atUs <= toUs);
-    const earlier = concerned.filter(({ atUs, kind }) => atUs < fromUs && kind === 'fault').slice(-EARLIER_MAX);
+    const lasting = concerned.filter(({ atUs, untilUs = atUs }) => atUs < fromUs && fromUs < untilUs);
     const rows = inside.slice(0, ROWS_MAX);
-    const name = `${group} ${withNotes} ${earlier.length} ${inside.length} ${rows[0]?.atUs ?? ''} ${rows.at(-1)?.atUs ?? ''}`;
+    const name = `${group} ${withNotes} ${lasting.map(({ atUs }) => atUs).join()} ${inside.length} ${rows[0]?.atUs ?? ''} ${rows.at(-1)?.atUs ?? ''}`;
     if (name === this.#shown) return;
     this.#shown = name;
-    const list = [...earlier.map((item) => this.#row(item, 'earlier')), ...rows.map((item) => this.#row(item, ''))];
+    const list = [...lasting.map((item) => this.#row(item, 'earlier')), ...rows.map((item) => this.#row(item, ''))];
     if (inside.length > rows.length) list.push(make('div', 'more', `and ${inside.length - rows.length} more: zoom in`));
     if (list.length === 0) list.push(make('div', 'more', 'nothing out of the ordinary in this stretch of time'));
     this.#list.replaceChildren(...list);
@@ -46,7 +44,10 @@ export class StoryPanel {
 
   #row(item: StoryItem, extra: string): HTMLElement {
     const row = make('button', `row ${item.kind} ${extra}`);
-    row.append(make('span', 'at', secondsText(item.atUs, 100)), make('span', 'what', item.text));
+    const { atUs, untilUs = atUs, text } = item;
+    const hasEnd = atUs < untilUs && untilUs < this.#data.about.simulatedUs;
+    const what = hasEnd ? `${text} (until ${secondsText(untilUs, 100)})` : text;
+    row.append(make('span', 'at', secondsText(atUs, 100)), make('span', 'what', what));
     row.addEventListener('click', () => this.#time.center(item.atUs));
     return row;
   }

@@ -7,7 +7,7 @@ import { styleOf } from './palette.ts';
 const LINES_MAX = 12;
 const FIRST_CLIENT_NAME = 1000;
 
-const fateTexts: Readonly<Record<string, string>> = {
+export const fateTexts: Readonly<Record<string, string>> = {
   lost: 'lost on the way',
   cut: 'never arrives: the link is cut',
   nobody: 'never arrives: nobody is there',
@@ -59,7 +59,7 @@ export function operationLines(operation: PageOperation): string[] {
   return lines;
 }
 
-function nameOfProcess(data: PageData, process: number): string {
+export function nameOfProcess(data: PageData, process: number): string {
   return process >= FIRST_CLIENT_NAME
     ? `${data.clientPrefix}${process - FIRST_CLIENT_NAME}`
     : (data.nodes[process]?.name ?? '');
