@@ -84,7 +84,7 @@ export function recordFault(wanted: FaultToRecord): RecordedFault {
   run.load.stop();
   world.runUntil(() => run.load.idle, faultMs);
   const level = levelOf(run.traits, world, run.load, faultMs);
-  const recording = recorder.finish({
+  const facts = {
     scenario: `${protocol}: ${name}`,
     summary: fault.happens.slice(0, -1),
     seed,
@@ -94,7 +94,8 @@ export function recordFault(wanted: FaultToRecord): RecordedFault {
     simulatedUs: world.schedule.nowUs,
     calls: run.load.calls,
     verdicts: [{ name: level, passed: !level.startsWith('not '), detail: '' }],
-  });
+  };
+  const recording = recorder.finish(facts, run.load.origins);
   return { protocol, recording, struckMs, timeoutMs, ...outage };
 }
 

@@ -6,7 +6,7 @@ import type { TimeWindow } from './time-window.ts';
 export const FONT = '12px system-ui, -apple-system, "Segoe UI", Roboto, "DejaVu Sans", sans-serif';
 
 /** The width of the names to the left of each picture. */
-export const GUTTER_PX = window.matchMedia('(max-width: 600px)').matches ? 88 : 112;
+export const GUTTER_PX = window.matchMedia('(max-width: 600px)').matches ? 100 : 112;
 
 /** A pointer that moves less than this between press and release has clicked, not dragged. */
 const CLICK_PX = 5;
@@ -154,8 +154,8 @@ export function oncePerFrame(run: () => void): () => void {
 }
 
 /**
- * Adds the controls of every picture with a time scale. The wheel or a pinch zooms at the pointer; a horizontal wheel or
- * a drag pans. `onClick` is called for a click or a tap that has moved nothing.
+ * Adds the controls of every picture with a time scale. The wheel or a pinch zooms at the pointer; a horizontal wheel
+ * or a drag pans. `onClick` is called for a click or a tap that has moved nothing.
  */
 export function steer(
   canvas: HTMLCanvasElement,
