@@ -135,8 +135,8 @@ export interface Note {
 
 /**
  * Why a trace may be inexact. `twins`: the client ran an identical operation at the same time. `shared`: the messages
- * may serve only other operations of the same node. `weak-read`: the read may have waited for further messages. `cut`:
- * the recorder was full before the operation ended.
+ * do not name the operations that they serve. `weak-read`: the read may have waited for further messages. `cut`: the
+ * recorder was full before the operation ended.
  */
 export type TraceDoubt = 'twins' | 'shared' | 'weak-read' | 'cut';
 

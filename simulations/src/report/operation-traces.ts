@@ -26,6 +26,7 @@ export interface MessageClues {
 
 /** Returns a trace for each origin. `messages` must be in the order in which they were sent. */
 export function traceOperations(
+  protocol: string,
   origins: readonly Origin[],
   messages: readonly RecordedMessage[],
   cluesByMessage: ReadonlyMap<RecordedMessage, MessageClues>,
@@ -33,7 +34,9 @@ export function traceOperations(
 ): OperationTrace[] {
   const operations = origins.map(({ process, operation, fromUs, toUs }): Traced => {
     const isRead = operation.type === 'get';
-    return { process, asked: askedOf(operation), isRead, fromUs, toUs, messages: new Map(), doubt: undefined };
+    // Such a read may end before its own question has left the node.
+    const doubt = isRead && protocol === 'broadcast' ? 'shared' : undefined;
+    return { process, asked: askedOf(operation), isRead, fromUs, toUs, messages: new Map(), doubt };
   });
   const sent = messages.flatMap((message, index) => {
     const { clues = [], readyUs = 0 } = cluesByMessage.get(message) ?? {};

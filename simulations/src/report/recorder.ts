@@ -217,10 +217,10 @@ export class Recorder {
     else this.#notes.push({ atUs, line });
   }
 
-  /** With an origin for each of the calls, the recording has their traces. */
+  /** Returns a copy, so the run may continue. With an origin for each of the calls, the recording has their traces. */
   finish(facts: RunFacts, origins?: readonly Origin[]): Recording {
     const messages = this.#messages.toSorted((a, b) => a.sentUs - b.sentUs || a.arrivedUs - b.arrivedUs);
-    const faults = this.#faults.toSorted((a, b) => a.fromUs - b.fromUs);
+    const faults = this.#faults.map((fault) => ({ ...fault })).sort((a, b) => a.fromUs - b.fromUs);
     return {
       ...facts,
       nodeNames: Array.from({ length: this.#nodes }, (_, process) => processName(process)),
@@ -234,15 +234,15 @@ export class Recorder {
       droppedEvents: this.#droppedEvents,
       faults,
       inflicted: this.#inflicted.filter(({ happened }) => happened()).map(({ atUs, text }) => ({ atUs, text })),
-      leaderships: this.#leaderships,
-      decisions: this.#decisions,
-      notes: this.#notes,
+      leaderships: [...this.#leaderships],
+      decisions: [...this.#decisions],
+      notes: [...this.#notes],
     };
   }
 
   #traces(origins: readonly Origin[], messages: RecordedMessage[], faults: RecordedFault[]): OperationTrace[] {
     const fullUs = messages.length < MESSAGES_MAX ? Infinity : (messages.at(-1)?.sentUs ?? 0);
-    return traceOperations(origins, messages, this.#clues, faults).map((trace, call) =>
+    return traceOperations(this.#protocol, origins, messages, this.#clues, faults).map((trace, call) =>
       (origins[call]?.toUs ?? 0) > fullUs ? { ...trace, doubt: 'cut' } : trace,
     );
   }

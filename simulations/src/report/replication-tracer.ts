@@ -7,7 +7,7 @@
  * 3. A member of ABD begins the operations on a key in the order of their arrival.
  * 4. A proposer of a Paxos register serves one batch at a time, and answers all of its requests together.
  * 5. A tag identifies a write.
- * 6. A read of total-order broadcast waits for all clocks, which the member's other operations ask for too.
+ * 6. A read of total-order broadcast waits for all clocks, which the messages of other operations carry too.
  * 7. An answer repeats the number of its question.
  */
 import { addTo } from '../checkers/add-to.ts';
@@ -21,7 +21,7 @@ type ClueOf<Type> = Extract<LogClue | RegisterClue, { type: Type }>;
 interface Expectation {
   readonly least: number;
   readonly operations: readonly Traced[];
-  /** When the first such message that arrives was sent. */
+  /** The earliest arrival of such a message so far. */
   metUs: number;
 }
 
@@ -126,9 +126,8 @@ export class ReplicationTracer {
     }
     if (asks) {
       // Rule 6.
-      const waiting = this.#visits.waiting(sent, group);
-      const reads = operationsOf(waiting).filter(({ isRead }) => isRead);
-      if (waiting.length > 1) for (const read of reads) read.doubt ??= 'shared';
+      const reads = operationsOf(this.#visits.waiting(sent, group)).filter(({ isRead }) => isRead);
+      for (const read of reads) read.doubt ??= 'shared';
       attribute(sent, reads);
       this.#expect(`clock ${group} ${to} ${from}`, sent, clock, reads);
     }
@@ -173,12 +172,13 @@ export class ReplicationTracer {
     addTo(this.#expected, link, { least, operations, metUs: Infinity });
   }
 
-  /** The operations that have waited for this message. If it is lost, they also wait for the next one. */
+  /** The operations that have waited for this message. If it is lost or overtaken, a later one serves them too. */
   #meet(link: string, sent: Sent, reached: number): Traced[] {
     const open = (this.#expected.get(link) ?? []).filter(({ metUs }) => metUs >= sent.sentUs);
     this.#expected.set(link, open);
-    const met = open.filter(({ least }) => least <= reached);
-    if (hasArrived(sent)) for (const expectation of met) expectation.metUs = sent.sentUs;
+    const arrivedUs = hasArrived(sent) ? sent.arrivedUs : Infinity;
+    const met = open.filter(({ least, metUs }) => least <= reached && arrivedUs <= metUs);
+    for (const expectation of met) expectation.metUs = arrivedUs;
     return met.flatMap(({ operations }) => operations);
   }
 }

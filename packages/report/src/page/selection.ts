@@ -12,7 +12,7 @@ const doubtTexts: Readonly<Record<string, string>> = {
   twins:
     'Its client ran an identical operation at the same time. Their messages cannot be told apart, so those of both are highlighted.',
   shared:
-    'Other operations waited at the same node, and the messages do not name the one that they serve. Some highlighted messages may serve only those.',
+    'These replication messages do not name the operations that they serve. A highlighted one may serve only other operations, and one that served this operation may be missing.',
   'weak-read': 'A weak read may wait until its replica has caught up. The messages that it waited for cannot be known.',
 };
 
