@@ -246,7 +246,7 @@ it('status shows zones, leaving nodes, moves, their blockers, the last failure a
     failure: 'the disk was full',
   });
   expect(await run(runStatus)).toBe(0);
-  expect(streams.out).toMatch(/failure +the disk was full\nrecovered +group 2;/);
+  expect(streams.out).toMatch(/\nblocked +n4 does not answer\nfailure +the disk was full\nrecovered +group 2;/);
   expect(streams.out).toMatch(/n3 +127.0.0.1:7003 +b +3 +0 +\w+, draining/);
   expect(streams.out).toContain('-n3 +n4  copying (1.0 MiB received), blocked: n4 does not answer');
 });

@@ -114,6 +114,7 @@ function placementRows(placement: Placement): string[][] {
     ...memoryRows(members),
     ['change', change.inProgress ? changeText(change) : 'none'],
   ];
+  if (change.blockedBy !== undefined) rows.push(['blocked', change.blockedBy]);
   if (change.failure !== undefined) rows.push(['failure', change.failure]);
   if (recovered.length > 0) rows.push(['recovered', recoveredText(recovered)]);
   return rows;
