@@ -186,6 +186,7 @@ export interface RevertPrefixResult extends RevertProgress {
   readonly isAtomic: boolean;
   /**
    * The first 100 keys that are restored or deleted, or fewer if the restored values exceed 1 MiB. `onKey` gets all.
+   * The keys of indexes come last.
    */
   readonly keys: readonly RevertedKey[];
   /** The first 100 keys that are skipped. */

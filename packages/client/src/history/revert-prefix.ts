@@ -12,8 +12,8 @@
  * Invariants: a revert that fits into one transaction, ordinary or large, is atomic; a revert
  * that may have written keys leaves its holds in place when it fails, unless it can never continue.
  */
-import { keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
-import { HISTORY_HOLD_MS, isMaintainedEntry, isSpaceRefusal, splitsOf } from '@kvorum/common/internal';
+import { bytesToMapKey, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
+import { HISTORY_HOLD_MS, isIndexKey, isMaintainedEntry, isSpaceRefusal, splitsOf } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../core/steps/errors.ts';
 import { badArgument, badRequest, checkFlag, rangeBytes } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
@@ -94,6 +94,8 @@ class PrefixRevert {
   readonly #options: RevertPrefixOptions;
   readonly #counts = { restore: 0, delete: 0, skip: 0 };
   readonly #keys: RevertedKey[] = [];
+  /** They are listed last, so that they cannot crowd out their records. */
+  readonly #indexKeys: RevertedKey[] = [];
   readonly #skippedKeys: RevertedKey[] = [];
   #withoutDeadline = 0;
   #withoutTtl = 0;
@@ -135,7 +137,10 @@ class PrefixRevert {
       ...(this.#withoutDeadline > 0 && { withoutDeadline: this.#withoutDeadline }),
       ...(this.#withoutTtl > 0 && { withoutTtl: this.#withoutTtl }),
       isAtomic: this.#batches <= 1,
-      keys: this.#keys,
+      keys:
+        this.#listedBytes >= LISTED_BYTES_MAX
+          ? this.#keys
+          : [...this.#keys, ...this.#indexKeys].slice(0, LISTED_KEYS_MAX),
       skippedKeys: this.#skippedKeys,
       excluded: this.#excludedPrefixes(),
       ...(this.#plan.isPartial && { skippedPartitions: this.#plan.skippedGroups }),
@@ -228,21 +233,19 @@ class PrefixRevert {
     this.#counts[action] += 1;
     if ('isDeadlineUnknown' in outcome) this.#withoutDeadline += 1;
     if ('isTtlLost' in outcome) this.#withoutTtl += 1;
-    if (action !== 'skip') this.#list(reverted);
+    if (action !== 'skip') this.#list(reverted, isIndexKey(bytesToMapKey(outcome.key)) ? this.#indexKeys : this.#keys);
     else if (this.#skippedKeys.length < LISTED_KEYS_MAX) this.#skippedKeys.push(reverted);
     await this.#options.onKey?.(reverted);
     await timeSlice();
   }
 
-  /** Adds a key to the result's list, unless that is full. A preview lists the same keys as the revert. */
-  #list(reverted: RevertedKey): void {
-    if (this.#keys.length === LISTED_KEYS_MAX || this.#listedBytes >= LISTED_BYTES_MAX) return;
+  /** Adds a key to a list of the result, unless that is full. A preview lists the same keys as the revert. */
+  #list(reverted: RevertedKey, keys: RevertedKey[]): void {
+    if (keys.length === LISTED_KEYS_MAX || this.#listedBytes >= LISTED_BYTES_MAX) return;
     const { key, action, reason, current } = reverted;
     const value = storedValueOf(reverted);
     const fits = current === undefined || this.#listedCurrentBytes < (this.#options.currentBytesMax ?? Infinity);
-    this.#keys.push(
-      fits ? reverted : withKeyText(withText({ key, action, value, reason, isCurrentOmitted: true } as const)),
-    );
+    keys.push(fits ? reverted : withKeyText(withText({ key, action, value, reason, isCurrentOmitted: true } as const)));
     this.#listedBytes += value?.length ?? 0;
     this.#listedCurrentBytes += current?.length ?? 0;
   }

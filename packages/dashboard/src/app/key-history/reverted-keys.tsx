@@ -1,8 +1,10 @@
 /** The keys of a prefix revert or its preview, each with what the revert does to its value. Stateless. */
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
+import { plural } from '../format.ts';
 import { BytesText } from '../keys/bytes-text.tsx';
 import { fromText } from '../keys/bytes.ts';
+import { belongsToIndex } from '../keys/index-api.ts';
 import { bytesOf } from '../keys/listing-api.ts';
 import { ValueStart } from '../keys/value-start.tsx';
 import type { RevertedKey, RevertOutcome } from './prefix-revert-api.ts';
@@ -10,9 +12,14 @@ import { REASONS, writesOf } from './prefix-revert-api.ts';
 import { ValueChange } from './value-change.tsx';
 
 export function RevertedKeys({ outcome }: { readonly outcome: RevertOutcome }): JSX.Element {
+  const listed = [...outcome.skippedKeys, ...outcome.keys];
   // The page renders twice a second, and the values can have megabytes.
-  const rows = useMemo(() => [...outcome.skippedKeys, ...outcome.keys].map(rowOf), [outcome]);
-  const unlisted = writesOf(outcome) + outcome.skipped - rows.length;
+  const rows = useMemo(() => listed.filter((key) => !isIndexWrite(key)).map(rowOf), [outcome]);
+  const unlisted = writesOf(outcome) + outcome.skipped - listed.length;
+  // Index keys are listed last, so the writes that follow one are all index keys.
+  const listedIndexWrites = listed.length - rows.length;
+  const unlistedIndexWrites = listedIndexWrites > 0 ? writesOf(outcome) - outcome.keys.length : 0;
+  const indexWrites = listedIndexWrites + unlistedIndexWrites;
   return (
     <div class="scroll" tabIndex={0}>
       <ol class="changes">
@@ -22,10 +29,15 @@ export function RevertedKeys({ outcome }: { readonly outcome: RevertOutcome }): 
           </li>
         ))}
         {rows}
-        {unlisted > 0 && <li class="muted">and {unlisted} more</li>}
+        {unlisted > unlistedIndexWrites && <li class="muted">and {unlisted - unlistedIndexWrites} more</li>}
+        {indexWrites > 0 && <li class="muted">The counts include {plural(indexWrites, 'write')} to indexes.</li>}
       </ol>
     </div>
   );
+}
+
+function isIndexWrite({ action, key, keyBase64 }: RevertedKey): boolean {
+  return action !== 'skip' && belongsToIndex(bytesOf(key, keyBase64));
 }
 
 function rowOf(reverted: RevertedKey): JSX.Element {
