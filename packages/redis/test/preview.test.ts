@@ -9,7 +9,7 @@ const numbers = (count: number): number[] => Array.from({ length: count }, (_, n
 
 async function preview(store: MemoryStore, start = 0, count = 20, beforeRead = (_reads: number): unknown => undefined) {
   const read = { keys: 0, bytes: 0 };
-  const found = await previewValue('k', { start, count }, (key) => {
+  const found = await previewValue('k', { from: '', start, count }, (key) => {
     beforeRead(read.keys);
     read.keys += 1;
     read.bytes += store.keys.get(key)?.length ?? 0;
@@ -58,6 +58,25 @@ it.each([
   const { start, length } = found.members[0].items.at(-1);
   expect(Buffer.from(start, 'latin1').toString()).toMatch(/^€{300,6000}$/);
   expect(length).toBe(3 * MIB);
+});
+
+describe.each([
+  ['short', ''],
+  ['long', 'x'.repeat(600)],
+])('the pages of a set with %s members', (kind, stem) => {
+  it('neither skip nor repeat a member when earlier ones are removed', async () => {
+    const store = new MemoryStore();
+    const names = numbers(50).map((n) => stem + nameOf(n));
+    store.call('sadd', 'k', ...names, ...numbers(5).map(String));
+    const seen = [];
+    for (let position = { from: '', start: 5 }; position !== undefined;) {
+      const page = await previewValue('k', { ...position, count: 20 }, (key) => Promise.resolve(store.keys.get(key)));
+      seen.push(...page.members.map(({ items }) => items[0].start));
+      store.call('srem', 'k', kind === 'short' ? seen.at(-1) : '0', String(seen.length / 20));
+      position = page.next;
+    }
+    expect(seen).toEqual(names);
+  });
 });
 
 it('starts again if a page has changed since the head was read', async () => {

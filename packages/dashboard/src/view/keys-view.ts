@@ -22,10 +22,20 @@ export interface MemberView {
   readonly hasMoreItems?: boolean;
 }
 
+/** Where a page of members starts: `start` members after the first one that does not sort before `from`. @internal */
+export interface PositionView {
+  readonly fromBase64: string;
+  readonly start: number;
+}
+
 /** The body of `/ui/api/redis-value`. @internal */
 export interface RedisValueView {
   readonly type: 'string' | 'hash' | 'list' | 'set' | 'zset' | 'stream';
   /** The number of members, or a string's length in bytes. */
   readonly size: number;
   readonly members: readonly MemberView[];
+  /** The rank of the first member. */
+  readonly rank: number;
+  /** Absent on the last page. */
+  readonly next?: PositionView | undefined;
 }

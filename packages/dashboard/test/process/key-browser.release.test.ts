@@ -11,6 +11,7 @@ import { RespClient } from '@kvorum/test-support/redis/resp-client';
 import { sharedBench } from '@kvorum/test-support/servers/bench';
 import type { Cluster } from '@kvorum/test-support/servers/cluster';
 import { bearer } from '@kvorum/test-support/servers/security-directory';
+import { percentEncode } from '../../src/app/keys/bytes.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 const FILTER = '.keys input[type=search]';
@@ -89,6 +90,13 @@ describePage('the key browser', () => {
     const statusOf = async (key: string) =>
       (await cluster.security.https(cluster.ports[0], `/ui/api/redis-value?key=${key}`, other)).status;
     expect(await Promise.all(['own/jobs', 'other/copy', 'other/none', ''].map(statusOf))).toEqual([403, 404, 404, 400]);
+
+    const hidden = percentEncode((await client.get('own/jobs', asStored({}))).value);
+    expect(await statusOf(hidden)).toBe(403);
+    await redis.call('auth', await tokenFor('port', 'other/'));
+    const replies = await redis.pipeline(['own/jobs', 'other/copy'].map((key) => ['lrange', key, '0', '0']));
+    await redis.call('auth', cluster.security.adminToken);
+    expect(replies).toEqual([expect.stringMatching(/^-NOPERM/), expect.not.stringContaining('m0000')]);
   });
 
   it('shows a change of a small collection as text in its history', async () => {
@@ -111,13 +119,42 @@ describePage('the key browser', () => {
     expect(await redis.call('scard', 'taken')).toBe(':1\r\n');
   });
 
+  it.each([1, 5000])('deletes a list of %i elements only after a change has been reported', async (size) => {
+    await redis.call('rpush', 'doomed', ...namesUpTo(size));
+    await open('?key=doomed');
+    await shows('dialog td', 'm0000');
+    await redis.call('del', 'doomed');
+    await redis.call('rpush', 'doomed', 'new', ...namesUpTo(size));
+    await press('dialog', 'Delete');
+    await press('dialog', 'Confirm deletion');
+    await shows('dialog [role=alert]', /the key has changed.*Try again to delete/);
+    await press('dialog', 'Delete');
+    await press('dialog', 'Confirm deletion');
+    await page.waitForSelector('dialog', { hidden: true });
+    expect(await redis.call('exists', 'doomed')).toBe(':0\r\n');
+  });
+
+  it("previews the revert of a bucket's records, and only counts the writes to its index", async () => {
+    const bucket = client.bucket('crm/people', { indexes: { name: { key: (person) => person.name } } });
+    const putAll = (suffix: string) => Promise.all(namesUpTo(60).map((key) => bucket.put(key, { name: key + suffix })));
+    await putAll('');
+    await open('?prefix=crm/');
+    await press('.keys', 'Revert the keys under');
+    await (await page.waitForSelector('dialog [name=to]')).evaluate((input) => input.select());
+    await page.keyboard.sendCharacter(new Date().toISOString());
+    await putAll('!');
+    await press('dialog', 'Preview');
+    await shows('.changes li', /The counts include \d+ writes to indexes\.$/);
+    expect((await texts('.changes .row bdi')).sort()).toEqual(namesUpTo(60).map((key) => `crm/people/${key}`));
+  });
+
   it('says what it leaves out of long values', async () => {
     await redis.call('set', 'long/text', 'x'.repeat(3 * 2 ** 20));
     await redis.call('hset', 'long/hash', 'a', 'x'.repeat(3 * 2 ** 20), 'b', 'short');
     await open('?key=long/text');
-    await shows('.members', /Redis string of 3 MiB.*xThe first 16 KiB of 3 MiB/);
+    await shows('.members', /Redis string of 3 MiB.*The first 16 KiB of 3 MiB.* x{16384}/);
     await open('?key=long/hash');
-    await shows('.members', /This page shows number 1\..*xThe first 1 KiB of 3 MiB/);
+    await shows('.members', /This page shows number 1\..*The first 1 KiB of 3 MiB.* x{1024}/);
     await press('dialog', 'Next');
     await shows('dialog td', /^b\|short$/);
   });
@@ -159,6 +196,13 @@ describePage('the key browser', () => {
     await shows('.keys .notice', /url\/%zz does not exist/);
     await press('.masthead', 'Sign out');
     await expect.poll(() => new URL(page.url()).search).toBe('');
+  });
+
+  it('shows the end of a long name', async () => {
+    await client.put(`wide/${'segment-'.repeat(10)}end`, '');
+    await open('?prefix=wide/');
+    const name = await page.waitForSelector('.keys tbody th button');
+    expect(await name.evaluate(({ scrollWidth, clientWidth }) => scrollWidth - clientWidth)).toBe(0);
   });
 
   it('starts a token at its prefix, or offers its prefixes', async () => {

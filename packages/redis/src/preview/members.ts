@@ -16,6 +16,8 @@ import { formatDouble } from '../resp/format-double.ts';
 const READ_BYTES = 2 * 1024 * 1024;
 const MEMBER_EXCERPT_BYTES = 1024;
 const STRING_EXCERPT_BYTES = 16 * 1024;
+/** Keeps a position short enough for a URL. */
+const FROM_BYTES_MAX = 512;
 const STREAM_FIELDS_MAX = 25;
 const CONTINUATION_BYTES_MAX = 3;
 
@@ -34,23 +36,65 @@ export interface Member {
   readonly hasMoreItems?: boolean;
 }
 
-/** Returns up to `count` members from the rank `start` on. */
-export function membersOf(collection: Collection, start: number, count: number): Member[] {
-  const entriesIn = (tree: Tree): Entry[] => tree.slice(start, tree.endWithin(start, count, READ_BYTES));
+/**
+ * Where a page starts: `start` members after the first one whose key in the tree is not below `from`. Unlike a rank, a
+ * key keeps its place when earlier members come or go. A list has no keys, so it is paged by rank.
+ */
+export interface Position {
+  readonly from: string;
+  readonly start: number;
+}
+
+export interface MemberPage {
+  /** Large members end the list before the requested count. */
+  readonly members: readonly Member[];
+  /** The rank of the first member. */
+  readonly rank: number;
+  /** Absent on the last page. */
+  readonly next?: Position;
+}
+
+/** Returns up to `count` members from a position on. */
+export function membersOf(collection: Collection, { from, start }: Position, count: number): MemberPage {
+  const tree = treeOf(collection);
+  const rankOf = (key: string): number => (key === '' ? 0 : tree.rankOf(key));
+  const rank = rankOf(from) + start;
+  const entries = tree.slice(rank, tree.endWithin(rank, count, READ_BYTES));
+  const members = entries.map((entry, at) => memberOf(collection.type, entry, rank + at));
+  const last = entries.at(-1);
+  const end = rank + entries.length;
+  if (last === undefined || end === tree.size) return { members, rank };
+  const nextFrom = collection.type === 'list' ? '' : `${last[0]}\0`.slice(0, FROM_BYTES_MAX);
+  return { members, rank, next: { from: nextFrom, start: end - rankOf(nextFrom) } };
+}
+
+function treeOf(collection: Collection): Tree {
   switch (collection.type) {
     case 'hash':
-      return entriesIn(collection.fields.byName).map((entry) => ({ items: [excerptOf(entry[0]), valueOf(entry)] }));
     case 'set':
-      return entriesIn(collection.fields.byName).map(([member]) => ({ items: [excerptOf(member)] }));
-    case 'list':
-      return entriesIn(collection.entries).map((entry, at) => ({ label: String(start + at), items: [valueOf(entry)] }));
+      return collection.fields.byName;
     case 'zset':
-      return entriesIn(collection.order).map(([key]) => {
-        const { member, score } = decodeOrderKey(key);
-        return { label: Number.isFinite(score) ? String(score) : formatDouble(score), items: [excerptOf(member)] };
-      });
+      return collection.order;
+    case 'list':
     case 'stream':
-      return entriesIn(collection.entries).map(streamEntryOf);
+      return collection.entries;
+  }
+}
+
+function memberOf(type: Collection['type'], entry: Entry, rank: number): Member {
+  switch (type) {
+    case 'hash':
+      return { items: [excerptOf(entry[0]), valueOf(entry)] };
+    case 'set':
+      return { items: [excerptOf(entry[0])] };
+    case 'list':
+      return { label: String(rank), items: [valueOf(entry)] };
+    case 'zset': {
+      const { member, score } = decodeOrderKey(entry[0]);
+      return { label: Number.isFinite(score) ? String(score) : formatDouble(score), items: [excerptOf(member)] };
+    }
+    case 'stream':
+      return streamEntryOf(entry);
   }
 }
 

@@ -12,7 +12,7 @@ import { headKeyOf, STAMP_BYTES } from '../data/pages.ts';
 import type { Value, ValueType } from '../data/value.ts';
 import { decodeLink, decodeValue, sizeOf, typeOf } from '../data/value.ts';
 import { Writes } from '../data/writes.ts';
-import type { Member } from './members.ts';
+import type { MemberPage, Position } from './members.ts';
 import { memberOfString, membersOf } from './members.ts';
 
 const ATTEMPTS_MAX = 10;
@@ -24,26 +24,23 @@ const ANY_LAYOUT = { routing: 'tag', partitions: 1, clusterVersion: 0 } as const
 /** Returns the stored value of a key; undefined if it is absent, or a page that the caller may not read. */
 export type ReadStored = (key: string) => Promise<string | undefined>;
 
-export interface Ranks {
-  readonly start: number;
+export interface PageQuery extends Position {
   readonly count: number;
 }
 
-export interface Preview {
+export interface Preview extends MemberPage {
   readonly type: ValueType;
   /** The number of members, or a string's length in bytes. */
   readonly size: number;
-  /** Large members end the list before the requested count. */
-  readonly members: readonly Member[];
 }
 
 /** Returns undefined if the key is absent, or holds a void link. */
-export async function previewValue(key: string, ranks: Ranks, read: ReadStored): Promise<Preview | undefined> {
+export async function previewValue(key: string, query: PageQuery, read: ReadStored): Promise<Preview | undefined> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const stored = await read(key);
     if (stored === undefined) return undefined;
     const link = decodeLink(stored);
-    if (link === undefined) return previewOf(decodeValue(stored), ranks);
+    if (link === undefined) return previewOf(decodeValue(stored), query);
     const head = await read(headKeyOf(link.id));
     // A write may have replaced the link since it was read.
     if (head === undefined && (await read(key)) !== stored) continue;
@@ -51,7 +48,7 @@ export async function previewValue(key: string, ranks: Ranks, read: ReadStored):
     try {
       return await withPages(read, (pages) => {
         const value = pages.open(link, key, head);
-        return value && previewOf(value, ranks);
+        return value && previewOf(value, query);
       });
     } catch (error) {
       const lacksPage = error instanceof KvorumError && error.code === 'bad-request';
@@ -61,11 +58,11 @@ export async function previewValue(key: string, ranks: Ranks, read: ReadStored):
   throw new KvorumError('unavailable', `these members changed during each of ${ATTEMPTS_MAX} reads; try again`);
 }
 
-function previewOf(value: Value | LongText, { start, count }: Ranks): Preview {
+function previewOf(value: Value | LongText, { count, ...position }: PageQuery): Preview {
   const type = typeOf(value);
   if (typeof value === 'string' || value.type === 'string')
-    return { type, size: value.length, members: count === 0 ? [] : [memberOfString(value)] };
-  return { type, size: sizeOf(value), members: count === 0 ? [] : membersOf(value, start, count) };
+    return { type, size: value.length, rank: 0, members: count === 0 ? [] : [memberOfString(value)] };
+  return { type, size: sizeOf(value), ...(count === 0 ? { rank: 0, members: [] } : membersOf(value, position, count)) };
 }
 
 /** Runs `decode` until it has all the pages and chunks that it asks for. */

@@ -21,7 +21,8 @@ const redisValueRoute = route({
   summary: 'Show a part of a Redis value',
   query: {
     key: bytesParameter('The key.'),
-    start: integerParameter('The rank of the first member. Default: 0.', 0),
+    from: bytesParameter('From the `next` of the previous page. Default: the first member.'),
+    start: integerParameter('The number of members to skip after `from`. Default: 0.', 0),
     count: integerParameter(`The most members. Default: ${MEMBERS_MAX}.`, 0, MEMBERS_MAX),
   },
   // Each request may hold a few MiB of pages.
@@ -30,9 +31,10 @@ const redisValueRoute = route({
     200: { description: 'A `RedisValueView`.', contentType: 'application/json' },
     404: { description: 'not-found: the key is absent.' },
   },
-  async handle({ client, options, signal, query: { key = new Uint8Array(), start = 0, count = MEMBERS_MAX } }) {
+  async handle({ client, options, signal, query }) {
+    const { key = new Uint8Array(), from = new Uint8Array(), start = 0, count = MEMBERS_MAX } = query;
     const name = fromBytes(key);
-    const preview = await previewValue(name, { start, count }, async (wanted) => {
+    const preview = await previewValue(name, { from: fromBytes(from), start, count }, async (wanted) => {
       const reading = client.get(toBytes(wanted), asStored({ ...options, signal }));
       const found = await (wanted === name ? reading : unlessForeign(reading));
       return found && fromBytes(found.value);
@@ -42,7 +44,8 @@ const redisValueRoute = route({
       ...member,
       items: member.items.map(({ start, length }) => ({ startBase64: base64Of(toBytes(start)), length })),
     }));
-    return json({ ...preview, members } satisfies RedisValueView);
+    const next = preview.next && { fromBase64: base64Of(toBytes(preview.next.from)), start: preview.next.start };
+    return json({ ...preview, members, next } satisfies RedisValueView);
   },
 });
 

@@ -1,11 +1,13 @@
 /** Keys and values are bytes. These functions show them without loss or ambiguity. Stateless. */
+import { bytesToMapKey } from '@kvorum/common';
+
 const STRICT_UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-/** Control characters that a text field would drop or rewrite. It keeps tabs and line feeds. */
-const NOT_EDITABLE = /[^\P{Cc}\t\n]/u;
 /** Control characters that suggest binary data. */
 const NOT_TEXT = /[^\P{Cc}\t\n\r]/u;
-/** Characters that are invisible or reorder their neighbours. */
-const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+/** Characters that are invisible, look like a space, or reorder their neighbours. */
+const INVISIBLE = /(?! )[\p{Cc}\p{Cf}\p{Z}]/gu;
+/** Six or more printable ASCII characters other than a quotation mark, or else one byte. */
+const TEXT_OR_BYTE = /[ !#-~]{6,}|[^]/g;
 const CHARACTER_BYTES_MAX = 4;
 
 export type Bytes = Uint8Array<ArrayBuffer>;
@@ -35,15 +37,11 @@ export function toHex(bytes: Bytes): string {
   return Array.from(bytes, hexOfByte).join(' ');
 }
 
-/** Returns `undefined` unless the bytes are text that survives a text field unchanged. */
+/** Returns `undefined` if the bytes are binary data. */
 export function toText(bytes: Bytes): string | undefined {
-  return decodeUnless(NOT_EDITABLE, bytes);
-}
-
-function decodeUnless(excluded: RegExp, bytes: Bytes): string | undefined {
   try {
     const text = STRICT_UTF8.decode(bytes);
-    return excluded.test(text) ? undefined : text;
+    return NOT_TEXT.test(text) ? undefined : text;
   } catch {
     return undefined;
   }
@@ -78,11 +76,22 @@ export function startOf(bytes: Bytes, lengthMax: number): Bytes {
   return bytes.subarray(0, length);
 }
 
-/** One line of at most `lengthMax` characters and an ellipsis: text with invisible characters escaped, or else hex. */
+/**
+ * One line of at most `lengthMax` characters and an ellipsis: text with invisible characters escaped, or else hex with
+ * its runs of text in quotation marks.
+ */
 export function preview(bytes: Bytes, lengthMax: number): { readonly text: string; readonly isHex: boolean } {
-  const text = decodeUnless(NOT_TEXT, startOf(bytes, CHARACTER_BYTES_MAX * (lengthMax + 1)));
-  const line = text === undefined ? toHex(bytes.subarray(0, lengthMax)) : escapeInvisible(text.slice(0, lengthMax + 1));
+  const text = toText(startOf(bytes, CHARACTER_BYTES_MAX * (lengthMax + 1)));
+  const line =
+    text === undefined
+      ? toHexWithText(bytes.subarray(0, lengthMax))
+      : escapeInvisible(text.slice(0, lengthMax + 1)).replace(/^ | $/g, escape);
   return { text: line.length > lengthMax ? `${line.slice(0, lengthMax)}…` : line, isHex: text === undefined };
+}
+
+function toHexWithText(bytes: Bytes): string {
+  const parts = bytesToMapKey(bytes).match(TEXT_OR_BYTE) ?? [];
+  return parts.map((part) => (part.length === 1 ? hexOfByte(part.charCodeAt(0)) : `"${part}"`)).join(' ');
 }
 
 export function escapeInvisible(text: string): string {

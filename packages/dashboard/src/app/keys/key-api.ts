@@ -9,7 +9,7 @@ import { isMarker, isRoot, readIndex, readRoot, ROOT_END } from './index-api.ts'
 import { keyPath } from './key-path.ts';
 import type { ListedEntry } from './listing-api.ts';
 import { bytesOf, findEntry, list, TIMEOUT_MS } from './listing-api.ts';
-import { isRedisValue, readRedisValue } from './redis-api.ts';
+import { FIRST_MEMBER, isRedisValue, readRedisValue } from './redis-api.ts';
 
 export { bytesOf, TIMEOUT_MS };
 
@@ -110,7 +110,7 @@ async function entryOf(listed: ListedEntry, signal: AbortSignal): Promise<Entry>
   const stored = { value: bytesOf(listed.value, listed.valueBase64), isLargeRedisValue: listed.largeRedisValue };
   const [expiry, redis] = await Promise.all([
     readExpiry(key),
-    isRedisValue(stored) ? readRedisValue(key, 0, 0, signal).catch(() => undefined) : undefined,
+    isRedisValue(stored) ? readRedisValue(key, FIRST_MEMBER, 0, signal).catch(() => undefined) : undefined,
   ]);
   return { ...stored, key, version: String(listed.version), expiry, redis };
 }
@@ -152,18 +152,6 @@ async function readExpiry(key: Bytes): Promise<Expiry | undefined> {
     return { endsAtMs: expiresInMs === undefined ? undefined : performance.now() + expiresInMs, lease };
   } catch (error) {
     return statusOf(error) === UNSUPPORTED ? {} : undefined;
-  }
-}
-
-/** Returns `undefined` if the key is absent. */
-export async function readKey(key: Bytes): Promise<Stored | undefined> {
-  try {
-    const response = await send(`/v1/kv/${await keyPath(key)}`, {});
-    const version = response.headers.get('etag')?.replace(/\D/g, '') ?? '';
-    return { value: new Uint8Array(await response.arrayBuffer()), version, expiry: await readExpiry(key) };
-  } catch (error) {
-    if (statusOf(error) === 404) return undefined;
-    throw error;
   }
 }
 

@@ -67,6 +67,8 @@ export function KeyBrowser({ isReadOnly, tokenPrefixes }: Props): JSX.Element {
   const closeHistory = (): void => setHistoryKey((open) => (open === historyKey ? undefined : open));
   const closeRevert = (): void => setRevertedPrefix((open) => (open === revertedPrefix ? undefined : open));
 
+  // The field for a new key's name would drop a line ending.
+  const prefixText = toText(prefix) ?? '';
   const key = editing?.key;
   useLayoutEffect(() => {
     writeAddress({ prefix, key }, home, query.isTyped && key === undefined);
@@ -173,7 +175,7 @@ export function KeyBrowser({ isReadOnly, tokenPrefixes }: Props): JSX.Element {
         <KeyEditor
           key={editing}
           entry={editing.entry}
-          prefix={toText(prefix) ?? ''}
+          prefix={/[\r\n]/.test(prefixText) ? '' : prefixText}
           isReadOnly={isReadOnly}
           onClose={closeEditor}
         />

@@ -16,14 +16,16 @@ import { brokenJson } from './broken-json.ts';
 import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
 import { fromText } from './bytes.ts';
+import { draftOf, valueOf } from './draft.ts';
 import { expirySentence } from './expiry-text.tsx';
 import type { Entry, Stored } from './key-api.ts';
-import { readKey } from './key-api.ts';
+import { readEntry } from './key-api.ts';
 import { swapKey } from './key-writes.ts';
+import { TIMEOUT_MS } from './listing-api.ts';
 import { isRedisValue } from './redis-api.ts';
 import { RedisMembers } from './redis-members.tsx';
 import { UniquenessNotice, useIndexing } from './uniqueness.tsx';
-import { draftOf, ValueField, valueOf } from './value-field.tsx';
+import { ValueField } from './value-field.tsx';
 import { ValueStart } from './value-start.tsx';
 
 /** A write that awaits confirmation. */
@@ -70,11 +72,11 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
     try {
       if (await send(description, (signal) => swapKey(swap, signal))) return form.current?.closest('dialog')?.close();
       setProblem('Conflict: the key has changed. Nothing was written.');
-      const stored = await readKey(key).catch(() => base);
+      const stored = await readEntry(key, AbortSignal.timeout(TIMEOUT_MS)).catch(() => base);
       if (stored === base) return;
       setBase(stored);
       setHasVanished(stored === undefined);
-      setProblem(<Conflict stored={stored} isNew={base === undefined} />);
+      setProblem(<Conflict stored={stored} isNew={base === undefined} isDeletion={value === undefined} />);
     } catch (error) {
       setProblem(explainWriteError(error));
     } finally {
@@ -203,7 +205,16 @@ export function KeyEditor({ entry, prefix, isReadOnly, onClose }: Props): JSX.El
   );
 }
 
-function Conflict({ stored, isNew }: { readonly stored: Stored | undefined; readonly isNew: boolean }): JSX.Element {
+interface ConflictProps {
+  readonly stored: Stored | undefined;
+  readonly isNew: boolean;
+  readonly isDeletion: boolean;
+}
+
+function Conflict({ stored, isNew, isDeletion }: ConflictProps): JSX.Element {
+  if (isDeletion && stored === undefined) return <p>The key has already expired or been deleted.</p>;
+  if (isDeletion && stored && isRedisValue(stored))
+    return <p>Conflict: the key has changed. Nothing was written. Try again to delete version {stored.version}.</p>;
   if (stored === undefined)
     return (
       <p>

@@ -1,13 +1,15 @@
 /** Recognises the values that the Redis port has encoded, and asks the node for their members. Stateless. */
-import type { RedisValueView } from '../../view/keys-view.ts';
+import type { PositionView, RedisValueView } from '../../view/keys-view.ts';
 import { getJson } from '../api.ts';
 import { formatBytes, plural } from '../format.ts';
 import type { Bytes } from './bytes.ts';
-import { fromText, percentEncode, startsWith } from './bytes.ts';
+import { fromBase64, fromText, percentEncode, startsWith } from './bytes.ts';
 
 /** The start of a collection that is stored in one key. */
 const MARKER = Uint8Array.of(0xff, 0, ...fromText('kvorum-redis-1:'));
 const TIMEOUT_MS = 30_000;
+
+export const FIRST_MEMBER: PositionView = { fromBase64: '', start: 0 };
 
 export function isRedisValue(stored: { readonly value: Bytes; readonly isLargeRedisValue?: boolean | undefined }) {
   return stored.isLargeRedisValue === true || startsWith(stored.value, MARKER);
@@ -18,9 +20,15 @@ export function withoutRedisMarker(value: Bytes): Bytes {
   return startsWith(value, MARKER) ? value.subarray(MARKER.length) : value;
 }
 
-/** Reads up to `count` members from the rank `start` on. */
-export function readRedisValue(key: Bytes, start: number, count: number, signal: AbortSignal): Promise<RedisValueView> {
-  return getJson(`/ui/api/redis-value?key=${percentEncode(key)}&start=${start}&count=${count}`, TIMEOUT_MS, signal);
+/** Reads up to `count` members from `position` on. */
+export function readRedisValue(
+  key: Bytes,
+  position: PositionView,
+  count: number,
+  signal: AbortSignal,
+): Promise<RedisValueView> {
+  const page = `from=${percentEncode(fromBase64(position.fromBase64))}&start=${position.start}&count=${count}`;
+  return getJson(`/ui/api/redis-value?key=${percentEncode(key)}&${page}`, TIMEOUT_MS, signal);
 }
 
 export function describeRedisValue({ type, size }: RedisValueView): string {

@@ -1,10 +1,9 @@
 /**
- * The members of a Redis value, read-only and a page at a time. State: the first rank of each page up to the shown one,
- * because large members make a page shorter.
+ * The members of a Redis value, read-only and a page at a time. State: the position of each page up to the shown one.
  */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ExcerptView, MemberView, RedisValueView } from '../../view/keys-view.ts';
+import type { ExcerptView, MemberView, PositionView, RedisValueView } from '../../view/keys-view.ts';
 import { explainListError } from '../api-errors.ts';
 import { formatBytes } from '../format.ts';
 import { Pager } from '../pager.tsx';
@@ -12,7 +11,7 @@ import { usePolled } from '../use-polled.ts';
 import { BytesText } from './bytes-text.tsx';
 import type { Bytes } from './bytes.ts';
 import { fromBase64 } from './bytes.ts';
-import { describeRedisValue, readRedisValue } from './redis-api.ts';
+import { describeRedisValue, FIRST_MEMBER, readRedisValue } from './redis-api.ts';
 
 const PAGE_MEMBERS = 20;
 
@@ -26,21 +25,19 @@ const COLUMNS = {
 };
 
 export function RedisMembers({ name }: { readonly name: Bytes }): JSX.Element {
-  const [starts, setStarts] = useState<readonly number[]>([]);
-  const wanted = starts.at(-1) ?? 0;
-  const { value, error, isCurrent } = usePolled(String(wanted), async (signal) => ({
-    ...(await readRedisValue(name, wanted, PAGE_MEMBERS, signal)),
-    start: wanted,
-  }));
-  const end = wanted + (value?.members.length ?? 0);
-  const hasNext = isCurrent && value !== undefined && value.type !== 'string' && end < value.size;
+  const [positions, setPositions] = useState<readonly PositionView[]>([]);
+  const position = positions.at(-1) ?? FIRST_MEMBER;
+  const { value, error, isCurrent } = usePolled(JSON.stringify(position), (signal) =>
+    readRedisValue(name, position, PAGE_MEMBERS, signal),
+  );
+  const next = isCurrent ? value?.next : undefined;
   return (
     <div class="members">
       <p role="status" class={error === undefined ? undefined : 'notice'}>
         {value ? summaryOf(value) : error === undefined ? 'Loading…' : explainListError('Members', error)}
       </p>
       {value !== undefined && value.members.length > 0 && (
-        <div key={value.start} class="scroll" tabIndex={0} role="group" aria-label="Members">
+        <div key={positions.length} class="scroll" tabIndex={0} role="group" aria-label="Members">
           <table>
             <thead>
               <tr>
@@ -58,20 +55,20 @@ export function RedisMembers({ name }: { readonly name: Bytes }): JSX.Element {
         </div>
       )}
       <Pager
-        page={starts.length + 1}
-        onPrevious={starts.length > 0 ? () => setStarts(starts.slice(0, -1)) : undefined}
-        onNext={hasNext ? () => setStarts([...starts, end]) : undefined}
+        page={positions.length + 1}
+        onPrevious={positions.length > 0 ? () => setPositions(positions.slice(0, -1)) : undefined}
+        onNext={next && (() => setPositions([...positions, next]))}
       />
     </div>
   );
 }
 
-function summaryOf(value: RedisValueView & { readonly start: number }): string {
-  const { type, size, members, start } = value;
+function summaryOf(value: RedisValueView): string {
+  const { type, size, members, rank } = value;
   const summary = `${describeRedisValue(value)}, read-only here.`;
   if (type === 'string' || members.length === size) return summary;
   if (members.length === 0) return `${summary} This page is past its end.`;
-  const [first, last] = [start + 1, start + members.length].map((rank) => rank.toLocaleString('en'));
+  const [first, last] = [rank + 1, rank + members.length].map((each) => each.toLocaleString('en'));
   return `${summary} This page shows ${first === last ? `number ${first}` : `${first} to ${last}`}.`;
 }
 
@@ -102,12 +99,12 @@ function Excerpt({ item: { startBase64, length } }: { readonly item: ExcerptView
   const start = fromBase64(startBase64);
   return (
     <>
-      <BytesText bytes={start} lengthMax={Infinity} />
       {start.length < length && (
         <small class="muted">
           The first {formatBytes(start.length)} of {formatBytes(length)}. The rest is left out.
         </small>
       )}
+      <BytesText bytes={start} lengthMax={Infinity} />
     </>
   );
 }
