@@ -10,4 +10,4 @@ resources:
 images:
   - name: kvorum
     newName: registry.example/kvorum
-    newTag: 0.7.0
+    newTag: 0.8.0
