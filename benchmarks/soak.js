@@ -1,19 +1,21 @@
 /**
  * Whether three servers level off while clients and names come and go, and the live data stays constant. Prints a row
- * per minute, with a value for each server. The exit status is 1 if a figure still rises or a visit failed.
+ * per minute, with a value for each server. The exit status is 1 if a figure still rises, a visit failed, or the run
+ * is too short for a verdict.
  */
 import { Cluster } from './lib/cluster.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
 import { liveMibOf, REPORTS_LIVE_HEAP } from './lib/live-heap.js';
-import { failuresOf, paced } from './lib/load.js';
+import { paced } from './lib/load.js';
 import { descriptorsOf, filesIn, meter, MIB, usageOf } from './lib/processes.js';
-import { median } from './lib/statistics.js';
 import { print, showFailures, table } from './lib/table.js';
+import { FIGURES, MINUTES_MIN, verdictOf } from './soak/verdict.js';
 import { openVisits } from './soak/visits.js';
 
 const flags = benchmark('soak', 'Measures whether memory, descriptors, files and CPU time level off under churn.')
-  .option('--minutes <n>', 'of load; sessions accumulate during the first ten', positiveInteger, 60)
+  .option('--minutes <n>', `of load; a verdict needs ${MINUTES_MIN}`, positiveInteger, 60)
   .option('--rate <n>', 'visits per second', positiveInteger, 5)
+  .option('--partitions <n>', 'of the cluster; several add two-phase commit', positiveInteger, 1)
   .option('--default-settings', 'do not scale the memory budget and the history down')
   .parse()
   .opts();
@@ -21,40 +23,28 @@ const flags = benchmark('soak', 'Measures whether memory, descriptors, files and
 /** Small enough for the caches to fill within minutes, and large enough that no client is disconnected for memory. */
 const SMALL_MEMORY = '320MiB';
 const SMALL_HISTORY = { ageMs: 60_000, bytes: 16 * MIB };
-/**
- * A figure is level if, on every server, its median in the last quarter exceeds that in the third by at most `percent`.
- * Files and their descriptors rise and fall with each compaction.
- */
-const figures = {
-  heapMib: { title: 'Live heap MiB', percent: 2 },
-  rssMib: { title: 'RSS MiB', percent: 2 },
-  descriptors: { title: 'Descriptors', percent: 15 },
-  files: { title: 'Files', percent: 30 },
-  cpuMs: { title: 'CPU ms per visit', percent: 10 },
-};
 
 const cluster = await Cluster.start({
-  // Two-phase commit has state of its own, which must level off too.
-  partitions: 12,
+  partitions: flags.partitions,
   flags: ['--redis-port', 0, ...(flags.defaultSettings ? [] : ['--memory', SMALL_MEMORY])],
   environmentOf: () => REPORTS_LIVE_HEAP,
 });
 const client = await cluster.connect();
 if (!flags.defaultSettings) await client.cluster.setHistory(SMALL_HISTORY);
 const visits = await openVisits(cluster, client);
-const row = table(['Minute', ...Object.values(figures).map(({ title }) => title), 'Failed']);
+const row = table(['Minute', ...Object.values(FIGURES).map(({ title }) => title), 'Failed']);
 const minutes = [];
 while (minutes.length < flags.minutes) {
   const minute = await measureMinute();
   minutes.push(minute);
-  row(minutes.length, ...Object.keys(figures).map((figure) => minute[figure]), showFailures(minute.failures));
+  row(minutes.length, ...Object.keys(FIGURES).map((figure) => minute[figure]), showFailures(minute.failures));
 }
 await visits.close();
 await cluster.stop();
-printVerdicts();
-if (Object.keys(failuresOf(minutes)).length > 0) process.exitCode = 1;
+const verdict = verdictOf(minutes);
+printVerdict(verdict);
 // The connections of an overdue visit would keep the process alive.
-process.exit();
+process.exit(verdict.problems.length === 0 ? 0 : 1);
 
 async function measureMinute() {
   const used = meter(cluster.pids);
@@ -70,24 +60,11 @@ async function measureMinute() {
   };
 }
 
-function printVerdicts() {
-  const length = Math.floor(minutes.length / 4);
-  if (length === 0) {
-    print('\nA verdict needs at least four minutes.');
-    return;
+function printVerdict({ trends, problems }) {
+  if (trends.length > 0) {
+    const trendRow = table(['Median', 'First quarter', 'Second', 'Third', 'Last', 'Allowed rise, %', 'Verdict']);
+    for (const { title, medians, percent, isLevel } of trends)
+      trendRow(title, ...medians, percent, isLevel ? 'level' : 'rises');
   }
-  const quarters = [4, 3, 2, 1].map((fromEnd) => minutes.slice(-fromEnd * length).slice(0, length));
-  const verdict = table(['Median', 'First quarter', 'Second', 'Third', 'Last', 'Allowed rise, %', 'Verdict']);
-  for (const [figure, { title, percent }] of Object.entries(figures)) {
-    const medians = quarters.map((quarter) => mediansByServer(quarter.map((minute) => minute[figure])));
-    const [third, last] = medians.slice(-2);
-    const isLevel = last.every((value, server) => value <= third[server] * (1 + percent / 100));
-    verdict(title, ...medians, percent, isLevel ? 'level' : 'rises');
-    if (!isLevel) process.exitCode = 1;
-  }
-}
-
-/** Each sample has a value for each server. */
-function mediansByServer(samples) {
-  return samples[0].map((_, server) => median(samples.map((values) => values[server])));
+  print(`\n${problems.join('\n') || 'All figures are level, and no visit failed.'}`);
 }

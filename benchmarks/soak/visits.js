@@ -5,10 +5,11 @@
 import { Redis } from 'ioredis';
 import { HOST } from '../lib/processes.js';
 import { httpVisits } from './http-visits.js';
+import { buildIndexes, indexVisits } from './index-visits.js';
 import { nativeVisits } from './native-visits.js';
 import { redisVisits } from './redis-visits.js';
 
-const VISITS = [...nativeVisits, ...httpVisits, ...redisVisits];
+const VISITS = [...nativeVisits, ...indexVisits, ...httpVisits, ...redisVisits];
 const VISIT_MS_MAX = 30_000;
 
 /**
@@ -21,6 +22,7 @@ export async function openVisits(cluster, resident) {
     return { address: cluster.addresses[index], resident, redisPort, redis: new Redis(redisPort, HOST) };
   };
   const targets = await Promise.all(cluster.founders.map(targetOf));
+  await buildIndexes(resident);
   let count = 0;
   return {
     next() {

@@ -8,11 +8,11 @@ import path from 'node:path';
 
 const anyOf = (...patterns: RegExp[]): RegExp => new RegExp(patterns.map(({ source }) => source).join('|'));
 
-/** The tests that read Markdown, the site or the examples. release-check.test.ts looks for those that are missing. */
+/** The tests that read Markdown, the site, examples or benchmarks. release-check.test.ts looks for missing ones. */
 export const MANUAL_TESTS = anyOf(
   /^packages\/consensus\/test\/transcripts\//,
   /^packages\/http\/test\/openapi\./,
-  /^packages\/kvorum\/test\/(?:install\/|process\/)?(?:example|open-directories\.|recipes\.|recovery\.|site\.)/,
+  /^packages\/kvorum\/test\/(?:install\/|process\/)?(?:example|open-directories\.|recipes\.|recovery\.|site\.|soak-)/,
   /^packages\/maelstrom\/test\/workbench\/cli\./,
   /^packages\/redis\/test\/alternatives\./,
   /^packages\/server\/test\/(?:log-events|process\/monitoring-files)\./,
