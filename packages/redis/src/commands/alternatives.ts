@@ -1,6 +1,6 @@
 /**
  * The commands that the gateway lacks, with what to use instead. A name without a subcommand stands for all of its
- * subcommands. docs/reference/redis-missing-commands.md has the same rows.
+ * subcommands. `npm run docs` generates docs/reference/redis-missing-commands.md from these rows.
  */
 
 export const ALTERNATIVES: readonly (readonly [commands: string, advice: string])[] = [

@@ -85,7 +85,14 @@ const COORDINATION_LIMITS: readonly ConstantName[] = [
 
 /** The pages whose files differ from what the code says. */
 export function staleReferencePages(root: string): Page[] {
-  const pages = { flags, limits, errors, metrics, 'redis-commands': redisCommands };
+  const pages = {
+    flags,
+    limits,
+    errors,
+    metrics,
+    'redis-commands': redisCommands,
+    'redis-missing-commands': missingRedisCommands,
+  };
   return Object.entries(pages)
     .map(([name, page]) => ({ file: `docs/reference/${name}.md`, text: `${[NOTICE, ...page(root)].join('\n\n')}\n` }))
     .filter(
@@ -293,6 +300,25 @@ function redisCommands(root: string): string[] {
     '# Redis commands',
     'The [Redis port](../guide/redis.md) serves these commands, with their options of Redis 7.0. [The others](redis-missing-commands.md) have alternatives.',
     table(['Group', 'Commands'], rows),
+  ];
+}
+
+/** The part of packages/redis/src/commands/alternatives.ts that the reference reads. */
+interface RedisAlternatives {
+  readonly ALTERNATIVES: readonly (readonly [commands: string, advice: string])[];
+}
+
+function missingRedisCommands(root: string): string[] {
+  const file = path.resolve(root, 'packages/redis/dist/commands/alternatives.js');
+  const { ALTERNATIVES } = createRequire(import.meta.url)(file) as RedisAlternatives;
+  const rows = ALTERNATIVES.map(([commands, advice]) => [commands, advice.replaceAll('"', '`')]);
+  return [
+    '# Missing Redis commands',
+    'The [Redis port](../guide/redis.md) serves [every command](redis-commands.md) of Redis 7.0 except these. ' +
+      'A name such as OBJECT includes all its subcommands. Of later commands, the table lists only those for TTLs of hash fields.',
+    "A missing command's error begins with `ERR unknown command` or `ERR unknown subcommand`, so a client can probe " +
+      'for the command. The error ends with the advice below.',
+    table(['Missing', 'Instead'], rows),
   ];
 }
 
