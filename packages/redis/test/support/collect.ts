@@ -1,5 +1,6 @@
 /** Runs the collector of pages when a test decides. */
 import type { Client } from '@kvorum/client';
+import { expect } from 'vitest';
 import { CollectorChoice } from '../../src/services/page-collection/collector-choice.ts';
 import { OwnCluster } from '../../src/services/cluster/own-cluster.ts';
 import type { CandidateSource } from '../../src/services/page-collection/page-collector.ts';
@@ -18,5 +19,17 @@ export function fullPassOf(client: Client, Source: new (cluster: OwnCluster, rev
       throw error;
     },
   });
-  return () => revisions.refresh(0).then(() => collector.pass(cluster.groups));
+  return async () => {
+    // A pass leaves a partition for later unless a replica that is caught up has reported the limits of its history.
+    await expect.poll(() => groupsWithoutReport(cluster), { interval: 10 }).toEqual([]);
+    await revisions.refresh(Infinity);
+    return collector.pass(cluster.groups);
+  };
+}
+
+/** Renews the members' statuses. A replica is not caught up right after its start, or after a pause of the process. */
+async function groupsWithoutReport(cluster: OwnCluster) {
+  const statuses = await Promise.all(cluster.layout!.nodes.map((node) => cluster.statusOf(node, 0)));
+  const current = statuses.flatMap(({ groups = [] }) => groups).filter(({ caughtUp }) => caughtUp);
+  return cluster.groups.filter((id) => !current.some(({ group }) => group === id));
 }
