@@ -21,7 +21,7 @@ import { securityRows, viewSecurity } from './security-view.ts';
 import { LOW_DISK, reportForming, reportStatus } from './status-report.ts';
 
 /** The fields that `cluster status --json` adds to those of `client status`. */
-interface Placement extends Pick<ClusterView, 'leaders' | 'spares' | 'removed' | 'recovered'> {
+interface Placement extends Pick<ClusterView, 'leaders' | 'spares' | 'outdatedSpares' | 'removed' | 'recovered'> {
   /** The size of the smallest group. */
   readonly replication: number;
   readonly partitions: number;
@@ -68,7 +68,7 @@ export async function runStatus(context: ClusterCommandContext): Promise<Report>
 }
 
 function placementOf(view: ClusterView, change: ChangeProgress): Placement {
-  const { layout, nodes, faults, leaders, spares, removed, recovered } = view;
+  const { layout, nodes, faults, leaders, spares, outdatedSpares, removed, recovered } = view;
   const members = nodes.map(({ id, address, status, trouble, holds, leads }): Member => {
     const { zone, leaving } = layout.nodes.find((node) => node.id === id) ?? {};
     const { residentBytes, memoryBudgetBytes: budgetBytes } = fieldsOf<Vitals>(status?.raw['vitals']);
@@ -99,6 +99,7 @@ function placementOf(view: ClusterView, change: ChangeProgress): Placement {
     leaders,
     members,
     spares,
+    outdatedSpares,
     removed,
     change,
     recovered,
@@ -132,7 +133,9 @@ function memoryRows(members: readonly Member[]): string[][] {
     ]);
 }
 
-function nodesTable({ members, spares, removed }: Placement, paint: Paint): string[] {
+function nodesTable({ members, spares, outdatedSpares, removed }: Placement, paint: Paint): string[] {
+  const currentSpares = spares.filter(({ address }) => !outdatedSpares.some((each) => each.address === address));
+  const outdated = `spare, ${paint('yellow', 'older release')}`;
   const stateOf = ({ up, leaving, trouble }: Member): string => {
     const notes = [leaving && leavingText[leaving], trouble].flatMap((note) => (note ? paint('yellow', note) : []));
     return [up ? paint('green', 'up') : paint('red', 'down'), ...notes].join(', ');
@@ -146,7 +149,8 @@ function nodesTable({ members, spares, removed }: Placement, paint: Paint): stri
       String(each.leaders),
       stateOf(each),
     ]),
-    ...spares.map(({ address, zone = '-' }) => ['-', address, zone, '-', '-', 'spare']),
+    ...currentSpares.map(({ address, zone = '-' }) => ['-', address, zone, '-', '-', 'spare']),
+    ...outdatedSpares.map(({ address, zone = '-' }) => ['-', address, zone, '-', '-', outdated]),
     ...removed.map(({ address, zone = '-' }) => ['-', address, zone, '-', '-', 'removed, can be stopped']),
   ];
   return titled(['NODE', 'ADDRESS', 'ZONE', 'REPLICAS', 'LEADERS', 'STATE'], rows, paint);

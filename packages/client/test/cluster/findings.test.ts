@@ -42,6 +42,11 @@ it('names the next step of an unfinished upgrade', () => {
   expect(warningsOf(earlier, earlier)).toEqual([]);
 });
 
+it('names a spare of an older release once, if any member has heard from it', () => {
+  const heard = { outdatedSpares: [{ address: 'h:9' }] };
+  expect(warningsOf({}, heard, heard)).toEqual([expect.stringContaining('the spare at h:9 runs an older release')]);
+});
+
 it('warns of a change only while it is blocked', () => {
   const move = { members: [2], state: 'copying' };
   const groups = [0, 1].map((id) => ({ id, members: [1], protocol: 'sequence-paxos', move }));

@@ -82,6 +82,8 @@ export type NodeStatus = {
   readonly groups: readonly GroupStatus[];
   /** The spares that this member knows to be waiting. */
   readonly spares?: readonly OutsiderStatus[];
+  /** The spares of an older release that have just asked this member. After the finalize, `spares` omits them. */
+  readonly outdatedSpares?: readonly OutsiderStatus[];
   /** The removed nodes that this member knows to be still running, other than spares. */
   readonly removed?: readonly OutsiderStatus[];
   /** During a change: the time since this member last got a layout, or advanced a copy or a split. */

@@ -51,8 +51,14 @@ it('moves replicas between the last and the current binary, and rejects an old s
   expect((await upgraded.kvorum('cluster', 'finalize')).output).toContain('an older release still runs on n3;');
   await upgraded.change('drain', old.endpoint);
 
+  const statusText = async () => (await upgraded.kvorum('cluster', 'status')).output;
+  const warning = `the spare at ${waiting.endpoint} runs an older release`;
+  await expect.poll(statusText).toContain(warning);
   expect(await upgraded.kvorum('cluster', 'finalize')).toMatchObject({ status: 0 });
   await waiting.server.logged(/needs release 0.8 or later, and this node runs release 0.7/);
+  await expect.poll(async () => (await upgraded.server.status()).spares).toEqual([]);
+  expect(await statusText()).toContain(warning);
+  expect(await statusText()).toMatch(new RegExp(`${waiting.endpoint} .* spare, older release$`, 'm'));
   expect((await upgraded.kvorum('cluster', 'add', waiting.endpoint, '--yes')).output).toContain(
     'it runs another release',
   );

@@ -41,7 +41,7 @@ import { viewSplitAdvice } from './split-advice.ts';
 import type { TransactionView } from './transaction-view.ts';
 import { stuckIntentText, viewTransactions } from './transaction-view.ts';
 import type { VersionView } from './version-view.ts';
-import { unfinishedUpgradeText, viewVersions } from './version-view.ts';
+import { outdatedSpareText, unfinishedUpgradeText, viewVersions } from './version-view.ts';
 
 /** @internal */
 export interface NodeView extends NodeAnswer {
@@ -63,6 +63,8 @@ export interface ClusterView {
   readonly nodes: readonly NodeView[];
   readonly groups: readonly GroupView[];
   readonly spares: readonly OutsiderStatus[];
+  /** The spares that run an older release. Until the finalize, they are also among `spares`. */
+  readonly outdatedSpares: readonly OutsiderStatus[];
   /** The former members that still run and are no spares. */
   readonly removed: readonly OutsiderStatus[];
   readonly leaders: LeadersView;
@@ -95,6 +97,7 @@ export function viewCluster(
   const backup = viewBackup(answers);
   const restore = viewRestore(groups);
   const versions = viewVersions(layout, answers);
+  const outdatedSpares = outsidersOf(answers, 'outdatedSpares');
   const change = describeProgress({ layout, statuses: statusesOf(answers) });
   const outages = viewOutages(layout, answers, groups);
   const faults = nodeFaults(answers, wallMs);
@@ -106,6 +109,7 @@ export function viewCluster(
     ...quotaWarnings(quotas),
     ...(isLeaderChosen ? detours : []),
     blockedChangeText(change),
+    ...outdatedSpares.map(outdatedSpareText),
     oldVersionText(answers) ?? unfinishedUpgradeText(versions, answers),
     stuckIntentText(transactions, groups),
     clockSkewText(answers),
@@ -130,6 +134,7 @@ export function viewCluster(
     nodes: answers.map((answer) => viewNode(answer, answers, groups)),
     groups,
     spares: outsidersOf(answers, 'spares'),
+    outdatedSpares,
     removed: outsidersOf(answers, 'removed'),
     leaders,
     versions,

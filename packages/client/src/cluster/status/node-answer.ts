@@ -53,7 +53,10 @@ export function statusesOf(answers: readonly NodeAnswer[]): Map<NodeId, NodeStat
 }
 
 /** The running servers that the members report as spares or as removed, without those that have since joined. */
-export function outsidersOf(answers: readonly NodeAnswer[], kind: 'spares' | 'removed'): OutsiderStatus[] {
+export function outsidersOf(
+  answers: readonly NodeAnswer[],
+  kind: 'spares' | 'outdatedSpares' | 'removed',
+): OutsiderStatus[] {
   const found = new Map(answers.flatMap(({ status }) => status?.[kind] ?? []).map((node) => [node.address, node]));
   for (const { address, status } of answers) if (status !== undefined) found.delete(address);
   return [...found.values()];

@@ -38,7 +38,7 @@ export interface NodeStatus
     Pick<Reported, 'node' | 'clusterId' | 'address' | 'epoch' | 'present' | 'wanted' | 'diskStalled'>,
     Pick<Reported, 'release' | 'clusterVersion' | 'clusterVersionMax'>,
     IfReported<Reported, 'diskFull' | 'diskLow' | 'saturated' | 'joinProblem' | 'security'>,
-    IfReported<Reported, 'spares' | 'removed' | 'changeIdleMs' | 'transactionAttempts'>,
+    IfReported<Reported, 'spares' | 'outdatedSpares' | 'removed' | 'changeIdleMs' | 'transactionAttempts'>,
     IfReported<Reported, 'splitNeeds' | 'shadows'> {
   /** `forming`, `spare`, `member`, `removed` or `stopping`. */
   readonly state: string;
@@ -78,6 +78,9 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
     ...(parsed.saturated === true && { saturated: true }),
     ...(typeof parsed.joinProblem === 'string' && { joinProblem: parsed.joinProblem }),
     ...(Array.isArray(parsed.spares) && { spares: records<OutsiderStatus>(parsed.spares).map(outsider) }),
+    ...(Array.isArray(parsed.outdatedSpares) && {
+      outdatedSpares: records<OutsiderStatus>(parsed.outdatedSpares).map(outsider),
+    }),
     ...(Array.isArray(parsed.removed) && { removed: records<OutsiderStatus>(parsed.removed).map(outsider) }),
     ...numbersAt(parsed, ['changeIdleMs']),
     ...(isRecord(parsed.security) && { security: securityStatus(parsed.security) }),

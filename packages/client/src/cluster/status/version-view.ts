@@ -1,6 +1,7 @@
 /** The versions in a cluster, and the next step of an upgrade. Pure functions. */
 import type { Layout } from '@kvorum/common';
 import { clusterVersionOf, nodeName } from '@kvorum/common';
+import type { OutsiderStatus } from '@kvorum/common/internal';
 import { nodeNames } from '@kvorum/common/internal';
 import type { NodeAnswer } from './node-answer.ts';
 
@@ -31,11 +32,15 @@ export function viewVersions(layout: Layout, answers: readonly NodeAnswer[]): Ve
   };
 }
 
+export function outdatedSpareText({ address }: OutsiderStatus): string {
+  return `the spare at ${address} runs an older release, which a finalized cluster cannot use; start the new release there`;
+}
+
 export function unfinishedUpgradeText({ upgrade }: VersionView, answers: readonly NodeAnswer[]): string | undefined {
   if (upgrade === 'none') return undefined;
   const finalize = 'run "kvorum cluster finalize"';
   if (upgrade === 'ready')
-    return `an upgrade is unfinished: every node runs the new release; ${finalize}, which rules out a rollback`;
+    return `an upgrade is unfinished: every member runs the new release; ${finalize}, which rules out a rollback`;
   const versionOf = ({ status }: NodeAnswer): number => status?.clusterVersionMax ?? 0;
   const newest = Math.max(...answers.map(versionOf));
   const others = answers.filter((answer) => versionOf(answer) < newest).map(({ id }) => id);

@@ -178,6 +178,24 @@ describe('the bootstrap node', () => {
     expect(rig.checkIn('d', 4, 'theirs')()).toMatchObject({ node: 0, state: { type: 'rejected' } });
   });
 
+  it('reports a spare of its cluster that it rejects as too old', () => {
+    const rig = new Rig();
+    for (const [place, instance] of ['b', 'c'].entries()) {
+      rig.commitAll();
+      rig.checkIn(instance, 2 + place);
+    }
+    rig.commitAll();
+    const spare = { type: 'check-in', clusterId: rig.node.status().clusterId, volunteers: true } as const;
+    const askAsOld = (body) => {
+      const link = rig.node.openClient(Object.assign(new FakeConnection(), { protocolVersion: 16 }));
+      rig.node.onClientFrame(link, encodeRequests([{ id: 1, body }]));
+    };
+    rig.ask({ ...spare, instance: 'd', address: at(4) });
+    askAsOld({ ...spare, instance: 'e', address: at(5) });
+    askAsOld({ ...spare, instance: 'f', address: at(6), clusterId: 'theirs' });
+    expect(rig.node.status()).toMatchObject({ spares: [{ address: 'h:4' }], outdatedSpares: [{ address: 'h:5' }] });
+  });
+
   it('forms the same cluster after a crash at any commit of the formation', () => {
     for (let commits = 0; commits < 8; commits += 1) {
       const rig = new Rig();

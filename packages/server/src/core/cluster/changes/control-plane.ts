@@ -71,6 +71,8 @@ export class ControlPlane {
   readonly #planning: Planning;
   readonly #requests: ChangeRequests;
   readonly #spares: Spares;
+  /** Only the status uses these. The members do not relay them, because its reader asks every member. */
+  readonly #outdatedSpares: Spares;
   readonly #arrivals: Arrivals;
   readonly #layoutPoll: LayoutPoll;
   readonly #log: ChangeLog;
@@ -98,6 +100,7 @@ export class ControlPlane {
       isFull: (node) => this.#current?.coordinator.isFull(node) ?? false,
     });
     this.#spares = new Spares(ports.clock, timings);
+    this.#outdatedSpares = new Spares(ports.clock, timings);
     this.#layoutPoll = new LayoutPoll(ports.clock, timings, this.#caller, (layout) =>
       local.groups?.adoptLayout(layout),
     );
@@ -106,7 +109,10 @@ export class ControlPlane {
   }
 
   /** The control plane's fields of the status report. Only a member has them. */
-  get status(): Pick<NodeStatus, 'spares' | 'removed' | 'changeIdleMs' | 'splitNeeds' | 'shadows' | 'loggedCounts'> {
+  get status(): Pick<
+    NodeStatus,
+    'spares' | 'outdatedSpares' | 'removed' | 'changeIdleMs' | 'splitNeeds' | 'shadows' | 'loggedCounts'
+  > {
     const member = this.#member();
     if (member === undefined) return {};
     const { layout, shadows } = member;
@@ -121,6 +127,7 @@ export class ControlPlane {
     });
     return {
       spares: this.#spares.waiting(layout).map(describe),
+      outdatedSpares: this.#outdatedSpares.waiting(layout).map(describe),
       removed: this.#spares.retired(layout).map(describe),
       changeIdleMs: this.#idle.stalledForMs(layout.epoch),
       splitNeeds: {
@@ -176,6 +183,10 @@ export class ControlPlane {
     if (member === undefined) return;
     const ids = member.layout.nodes.map(({ id }) => id);
     this.#tell(member, ids, { type: 'spare', spare });
+  }
+
+  onOutdatedSpare(spare: Spare): void {
+    this.#outdatedSpares.note(spare);
   }
 
   onMessage(from: NodeId, message: ControlMessage): void {

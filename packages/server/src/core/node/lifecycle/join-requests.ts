@@ -2,12 +2,12 @@
  * Answers the join requests of other nodes. A bootstrap node adds the sender to its roster; a member proposes the
  * sender's new address, or the replacement that it asks for, or notes a spare. Stateless.
  *
- * Invariant: a node whose binary is too old is rejected before its request changes anything.
+ * Invariant: a node whose binary is too old is rejected before its request changes a roster or a layout.
  */
 import type { CheckInState, ReplyBody } from '@kvorum/common';
 import { needsRaise } from '@kvorum/common/internal';
 import type { ControlPlane } from '../../cluster/changes/control-plane.ts';
-import { describeWait } from '../../layout/cluster-version.ts';
+import { describeWait, NEWEST_VERSION } from '../../layout/cluster-version.ts';
 import { isRetired } from '../../layout/roster.ts';
 import type { CheckIn } from '../../cluster/membership/formation.ts';
 import type { NodeOptions } from '../node-options.ts';
@@ -27,6 +27,7 @@ export interface JoinRequestHost {
 export function answerJoinRequest(host: JoinRequestHost, request: CheckIn, reply: (body: ReplyBody) => void): void {
   const { options, local, joiner, bootstrap } = host;
   const { state, identity, contacts } = local;
+  noteOutdatedSpare(host, request);
   const outdated = rejectOutdated(state, request);
   if (outdated !== undefined) return reply(outdated);
 
@@ -42,6 +43,13 @@ export function answerJoinRequest(host: JoinRequestHost, request: CheckIn, reply
   const refused = isSameCluster ? updateLayout(host, request) : undefined;
   if (refused === undefined) reply(answerCheckIn(local.state, request));
   else reply({ type: 'checked-in', clusterId: identity.clusterId, node: 0, state: refused });
+}
+
+/** Records a spare of an older release for the status, whether or not the cluster still accepts it. */
+function noteOutdatedSpare({ local, control }: JoinRequestHost, request: CheckIn): void {
+  const { instance, address, zone, clusterId, volunteers, clusterVersionMax = NEWEST_VERSION.number } = request;
+  const isOwnSpare = volunteers === true && clusterId === local.identity.clusterId;
+  if (isOwnSpare && clusterVersionMax < NEWEST_VERSION.number) control.onOutdatedSpare({ instance, address, zone });
 }
 
 /** Proposes the layout change that the request calls for, if any. Returns the refusal of a replacement. */
