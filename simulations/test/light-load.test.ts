@@ -56,8 +56,8 @@ describe.each(sampleOf([1, 2, 3], 3))('seed %i', (seed) => {
     }
     world.runFor(3000);
     const { syncs, flushes } = countDuring(() => world.runFor(10_000));
-    expect(syncs).toBeGreaterThanOrEqual(3 * 10);
-    expect(syncs).toBeLessThanOrEqual(3 * 12);
+    expect(syncs).toBeGreaterThanOrEqual(3 * 2);
+    expect(syncs).toBeLessThanOrEqual(3 * 3);
     expect(flushes).toBeGreaterThan(0);
     expect(flushes).toBeLessThanOrEqual(3 * 4);
   });

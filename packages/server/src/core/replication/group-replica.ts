@@ -215,7 +215,7 @@ export class GroupReplica {
     return this.#logReplica?.awaitsDecision(hasNewEntries) === true;
   }
 
-  /** Whether the group ticks every second. @internal */
+  /** Whether the group ticks every few seconds. @internal */
   get hasNearDeadline(): boolean {
     return this.#logReplica?.hasNearDeadline === true;
   }

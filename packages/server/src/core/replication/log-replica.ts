@@ -119,7 +119,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#heartbeats = new PeerHeartbeats(this.#codec);
     this.#rounds = new RedundantRounds(settings.timings, {
       isSteady: () => this.#isSteady(),
-      isIdle: () => this.#isSteady() && !this.#time.measuresOutages && this.#log.isSettled === true,
+      isIdle: () => this.#isSteady() && this.#log.isSettled === true,
       decidedIndex: () => this.#log.decidedIndex,
       hasSameVote: (from, body) => this.#heartbeats.hasSameVote(from, body),
     });
@@ -164,6 +164,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
 
   /** A recovery appends to the log, which must first have reached the state that a child starts with. */
   assign(layout: GroupLayout): void {
+    this.#rounds.endIdlePeriod();
     const chain = this.#log.reconfiguration;
     const isLogBehind = layout.recovery !== undefined && this.#log.decidedIndex < this.#state.applied.index;
     this.#postponedAssignment = isLogBehind ? layout : undefined;
@@ -335,13 +336,15 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   canSkip(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number, hasInputs: boolean): boolean {
-    this.#time.estimate.update(this.#state.applied, nowMs);
-    return this.#rounds.trySkip(round, hasInputs, nowMs);
+    const skips = this.#rounds.trySkip(round, hasInputs, nowMs);
+    if (skips) this.#time.onSkippedRound(this.leader, nowMs);
+    return skips;
   }
 
   staysIdle(nowMs: number): boolean {
-    this.#time.estimate.update(this.#state.applied, nowMs);
-    return this.#rounds.isIdleAt(nowMs);
+    const isIdle = this.#rounds.isIdleAt(nowMs);
+    if (isIdle) this.#time.onSkippedRound(this.leader, nowMs);
+    return isIdle;
   }
 
   #isSteady(): boolean {

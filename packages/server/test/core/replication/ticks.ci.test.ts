@@ -9,6 +9,7 @@ import { toGroup } from '@kvorum/test-support/core/secured-cluster';
 import { b, historyOf, put } from '@kvorum/test-support/core/values';
 import type { GroupView, NodeOptions } from '../../../src/core/index.ts';
 import { DiskGuard } from '../../../src/core/replication/admission/disk-guard.ts';
+import { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 
 const PORTS = [1, 2, 3];
 /** The most that an expiry may be late without an outage. */
@@ -88,7 +89,7 @@ function expectBetween(value: number, min: number, max: number): void {
 }
 
 describe('a leader', () => {
-  it('ticks each 10 s for a far deadline, each second for a near one, and never without one', () => {
+  it('ticks each 10 s for a far deadline, more often as it nears, and never without one', () => {
     const rig = new Rig();
     rig.run(put('plain', ''));
     expect(rig.entriesDuring(11_000)).toBe(0);
@@ -97,9 +98,27 @@ describe('a leader', () => {
     expect(rig.query({ type: 'ttl', key: b('a') })).toMatchObject({
       found: { expiresInMs: expect.closeTo(3_579_000, -2.5) as number },
     });
+    rig.run(putWith('a', ttl(50_000)));
+    expect(rig.entriesDuring(13_000)).toBe(3);
     rig.run(putWith('a', ttl(4500)));
-    expect(rig.entriesDuring(4300)).toBe(4);
+    expect([1700, 200, 1100, 1000, 300].map((ms) => rig.entriesDuring(ms))).toEqual([0, 1, 1, 1, 0]);
     expect(rig.entriesDuring(11_000)).toBe(1);
+  });
+
+  it('needs no tick, few heartbeat rounds and few flushes while a lock is renewed', () => {
+    const rig = new Rig();
+    rig.run(lock('l', 1, { ttlMs: 10_000 }));
+    const rounds = vi.spyOn(GroupReplica.prototype, 'onHeartbeatRound');
+    const flushes = vi.spyOn(rig.cluster.server(1).stateStorage, 'commit');
+    for (let renewals = 0; renewals < 9; renewals += 1) {
+      expect(rig.run(renew(1))).toMatchObject([{ leases: [{ parts: [] }] }]);
+      expect(rig.entriesDuring(3333)).toBe(0);
+    }
+    const roundsPerReplica = rounds.mock.calls.length / (2 * PORTS.length);
+    rounds.mockRestore();
+    // 300 rounds have passed.
+    expect(roundsPerReplica).toBeLessThan(100);
+    expectBetween(flushes.mock.calls.length, 2, 4);
   });
 
   it('ticks after a change of members, so that a new member has the time that has passed', () => {
@@ -143,7 +162,7 @@ describe.each<ProtocolName>(['sequence-paxos', 'raft', 'multi-paxos'])('under %s
     const startMs = rig.nowMs;
     rig.run(grant(1, 4000), putWith('a', ttl(4000)));
     // Just before the next tick, which makes the most of the time since the last entry.
-    rig.cluster.run(1900);
+    rig.cluster.run(2500);
     const killedMs = rig.nowMs;
     rig.cluster.kill(rig.leader());
     rig.leader();
@@ -168,6 +187,17 @@ describe.each<ProtocolName>(['sequence-paxos', 'raft', 'multi-paxos'])('under %s
     rig.cluster.run(1000);
     expect(PORTS.map((port) => rig.expired(port, 'lease'))).toEqual([0, 0, 0]);
   });
+});
+
+it('a pause of all nodes extends a lease by that pause, although they skipped the rounds before it', () => {
+  const rig = new Rig();
+  for (let lease = 1; lease <= 3; lease += 1) {
+    const startMs = rig.nowMs;
+    rig.run(grant(lease, 10_000));
+    rig.cluster.run(2000 + 300 * lease);
+    rig.cluster.clock.standStill(3000);
+    expectBetween(rig.whenExpired('lease', lease) - startMs, 13_000, 13_000 + LATE_MS);
+  }
 });
 
 it('a lease outlives the loss of the majority, and a TTL does not, even if writes are refused meanwhile', () => {

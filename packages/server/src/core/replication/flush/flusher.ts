@@ -7,14 +7,14 @@
  * A group is due for a flush:
  * 1. when its cost exceeds `flushBytes`, when it has applied nothing for `flushIntervalMs`, or when its changes reach
  *    about `flushAgeMsMax`. So that a light load does not pay a flush for each write, few changes wait until the whole
- *    node is idle. The ticks before a near deadline wait for the age limit;
+ *    node is idle. Before a near deadline, ticks or renewals will follow, so few changes wait for the age limit;
  * 2. when the cost of all groups exceeds `flushBytesPerNode` and it is among the costliest;
  * 3. when its stored state predates its configuration, or a caller of `flushAll` waits for it.
  *
  * State: the due groups, and the one transaction in flight, which takes due groups up to a total cost of `flushBytes`.
  * Invariant: the steps of `runBetweenFlushes` never overlap a flush.
  */
-import type { CancelTimer, Clock, GroupId, Histogram, NodeId, Settings, Version } from '@kvorum/common';
+import type { CancelTimer, Clock, GroupId, Histogram, NodeId, Settings } from '@kvorum/common';
 import type { Flush, FlushSteps, ShadowChange } from '../../storage/record-span.ts';
 import type { AppliedStateStorage, StateMutation } from '../../storage/storage-ports.ts';
 import type { StepHost } from './flush-steps.ts';
@@ -69,8 +69,6 @@ export class Flusher {
   /** The size and the cost of each group's unflushed changes when they were last counted, and their sums. */
   readonly #bytes: number[] = [];
   readonly #costs: number[] = [];
-  /** Each group's revision when its last flush began. */
-  readonly #flushedRevisions: (Version | undefined)[] = [];
   #allBytes = 0;
   #allCost = 0;
   /** The size of the transaction in flight. */
@@ -249,10 +247,7 @@ export class Flusher {
 
   #isWorthIdleFlush(group: GroupId, isNodeIdle: boolean): boolean {
     if (this.#costOf(group) >= FEW_SHARE * this.#worthBytes) return true;
-    const replica = this.#host.replicas.get(group);
-    const hasOnlyTicked =
-      replica?.hasNearDeadline === true && replica.applied?.revision === this.#flushedRevisions[group];
-    return isNodeIdle && !hasOnlyTicked;
+    return isNodeIdle && this.#host.replicas.get(group)?.hasNearDeadline !== true;
   }
 
   /**
@@ -294,7 +289,6 @@ export class Flusher {
       const copies = this.#storage.shadowNote?.(group) === undefined ? 1 : 2;
       const unflushedBytes = replica?.applied?.unflushedBytes ?? 0;
       this.#writingBytes += copies * unflushedBytes;
-      this.#flushedRevisions[group] = replica?.applied?.revision;
       const flush = replica?.applied?.startFlush();
       this.#count(group);
       if (replica !== undefined && flush !== undefined)

@@ -2,7 +2,8 @@
  * Lets a replica skip heartbeat rounds that would change nothing. With many partitions, rounds would otherwise be a
  * quarter of all steps.
  *
- * 1. Idle: a round without effects is a fixed point, so the same answers would have none again.
+ * 1. Idle: a round without effects is a fixed point, so the same answers would have none again. Reads, such as
+ *    those that prove a watch fresh, leave that fixed point only until they are confirmed.
  * 2. Busy: a replica that has decided entries since the last round has nothing to repair, if its members vote as
  *    before.
  *
@@ -20,7 +21,7 @@ const BUSY_ROUNDS_MAX = 4;
 export interface RoundsHost {
   /** Whether the replica has nothing that counts rounds, apart from entries in flight. */
   isSteady(): boolean;
-  /** Whether it has no entries in flight and no leases either. */
+  /** Whether it has no entries in flight either. */
   isIdle(): boolean;
   decidedIndex(): number;
   hasSameVote(from: NodeId, body: Uint8Array): boolean;
@@ -32,6 +33,8 @@ export class RedundantRounds {
   #last: Round | undefined;
   /** The time until which rule 1 applies to the last stepped round. */
   #idleUntilMs = 0;
+  /** Whether a step since that round has left something in flight. */
+  #isInterrupted = false;
   #busyRoundsLeft = 0;
   #stepMs = 0;
   /** The decided index at the last round, whether that was stepped or skipped. */
@@ -45,7 +48,11 @@ export class RedundantRounds {
 
   onStep(inputs: readonly ReplicaInput[], effects: ReplicaEffects, nowMs: number): void {
     this.#stepMs = nowMs;
-    this.#idleUntilMs = 0;
+    if (nowMs < this.#idleUntilMs && this.#leavesLogUnchanged(inputs, effects)) {
+      this.#isInterrupted = !this.#host.isIdle();
+      return;
+    }
+    this.endIdlePeriod();
     for (const input of inputs) {
       if (input.type === 'heartbeat-news') this.#last = undefined;
       if (input.type !== 'heartbeat-round') continue;
@@ -57,6 +64,17 @@ export class RedundantRounds {
     for (const { type } of effects.events) if (type !== 'applied') this.#last = undefined;
   }
 
+  /** Has the next round stepped, unless rule 2 applies. */
+  endIdlePeriod(): void {
+    this.#idleUntilMs = 0;
+    this.#isInterrupted = false;
+  }
+
+  #leavesLogUnchanged(inputs: readonly ReplicaInput[], { persist, events }: ReplicaEffects): boolean {
+    if (persist !== undefined || events.length > 0 || this.#host.decidedIndex() !== this.#decidedIndex) return false;
+    return inputs.every(({ type }) => type === 'request' || type === 'message');
+  }
+
   /** The idle replicas of a node share their periods, so that one turn steps them all. */
   #endOfPeriod(nowMs: number): number {
     return nowMs - (nowMs % this.#idleMsMax) + this.#idleMsMax;
@@ -64,14 +82,14 @@ export class RedundantRounds {
 
   /** Whether rule 1 applies to a repetition of the last round. */
   isIdleAt(nowMs: number): boolean {
-    return nowMs < this.#idleUntilMs;
+    return nowMs < this.#idleUntilMs && !this.#isInterrupted;
   }
 
   /** Returns false if the round needs a step. `hasInputs`: deferred inputs wait for one. */
   trySkip({ answers, stalled, unwanted }: Round, hasInputs: boolean, nowMs: number): boolean {
     const last = this.#last;
     if (last?.stalled !== stalled || last.unwanted !== unwanted || last.answers.size !== answers.size) return false;
-    if (nowMs < this.#idleUntilMs) return !hasInputs && hasSameAnswers(last, answers);
+    if (this.isIdleAt(nowMs)) return !hasInputs && hasSameAnswers(last, answers);
     const decidedIndex = this.#host.decidedIndex();
     const isRecent = nowMs - this.#stepMs < this.#idleMsMax;
     if (!isRecent || decidedIndex === this.#decidedIndex || this.#busyRoundsLeft === 0 || !this.#host.isSteady())

@@ -19,15 +19,7 @@ import { LogClock } from './log-clock.ts';
 import { elapsedInAll, entriesAfter } from '../log-view.ts';
 import { noTime } from '../proposals.ts';
 import type { LogSeat } from '../replication-protocol.ts';
-import {
-  hasDeadlines,
-  hasImminentDeadline,
-  hasNearDeadline,
-  readHorizon,
-  silenceMsMax,
-  tickInMs,
-  tickNeed,
-} from './ticker.ts';
+import { hasImminentDeadline, hasNearDeadline, readHorizon, silenceMsMax, tickInMs, tickNeed } from './ticker.ts';
 import type { TickNeed } from './ticker.ts';
 import { TimeEstimate } from './time-estimate.ts';
 
@@ -53,19 +45,6 @@ export class TickSchedule<T extends LogTypes> {
     this.clock = new LogClock(seat.settings.timings, seat.clock.monotonicMs());
     this.credit = new DowntimeCredit(seat, log, state, this.clock, stamp);
     this.expiryPacer = new ExpiryPacer(seat, log, state);
-  }
-
-  /**
-   * Whether the group's steps must keep measuring outages, which extend leases. Any deadline of a custom state machine
-   * may be a lease.
-   */
-  get measuresOutages(): boolean {
-    const { coordination } = this.#state;
-    return coordination === undefined ? this.hasDeadlines : coordination.leases.size > 0;
-  }
-
-  get hasDeadlines(): boolean {
-    return hasDeadlines(this.#state.machine, this.#state.applied);
   }
 
   /**
@@ -166,13 +145,28 @@ export class TickSchedule<T extends LogTypes> {
   /** Called once the step has applied its entries. `leader` is the leader that the replica sees, or 0. */
   onStepEnd(leader: NodeId, nowMs: number): void {
     this.credit.onStepEnd(leader, nowMs);
+    this.clock.onTurnEnd(this.#canServe(leader, nowMs));
+    this.estimate.update(this.#state.applied, nowMs);
+    this.estimate.raiseTo(this.credit.knownMs(nowMs));
+  }
+
+  /**
+   * Replaces the step of a heartbeat round that the replica skips, so that outages are measured as precisely as with
+   * it. A replica skips no round after a pause (redundant-rounds.ts).
+   */
+  onSkippedRound(leader: NodeId, nowMs: number): void {
+    this.clock.onTurn(nowMs);
+    this.clock.onTurnEnd(this.#canServe(leader, nowMs));
+    this.estimate.update(this.#state.applied, nowMs);
+  }
+
+  /** Whether the group can serve requests, as far as this replica can tell. */
+  #canServe(leader: NodeId, nowMs: number): boolean {
     const isFollowing = leader !== 0 && leader !== this.#seat.self;
     const isServing = this.#log.hasQuorum && !this.credit.isPolling;
     // A client with the new layout cannot renew its leases from the commit of a split until the end of the reload.
     const isSplitting = this.#cuts.isDue || this.#state.awaitsReload || this.#mayReload;
-    this.clock.onTurnEnd(!isSplitting && (isServing || (isFollowing && this.#isLeaderTicking(nowMs))));
-    this.estimate.update(this.#state.applied, nowMs);
-    this.estimate.raiseTo(this.credit.knownMs(nowMs));
+    return !isSplitting && (isServing || (isFollowing && this.#isLeaderTicking(nowMs)));
   }
 
   /**

@@ -4,8 +4,9 @@
  *
  * 1. A group without deadlines ticks only for its history, which has a schedule of its own.
  * 2. The leader ticks when a deadline has passed, and at the pace of expiry if the last entry left overdue ones behind.
- * 3. It also ticks at an interval, which bounds the lease time that a restart or an election can lose. It may
- *    tick earlier, so that the ticks of all groups share a sync (sync-waves.ts).
+ * 3. It also ticks at an interval, which bounds the lease time that a restart can lose. The interval shrinks as the
+ *    next deadline approaches. The leader may tick earlier, so that the ticks of all groups share a sync
+ *    (sync-waves.ts).
  * 4. A linearizable read waits for a tick if it would show something whose deadline passed more than `READ_GRACE_MS`
  *    before it arrived.
  */
@@ -19,7 +20,12 @@ const ROUNDING_MS = 1;
 /** The grace period of reads: longer than a tick usually takes, so that they seldom wait. */
 const READ_GRACE_MS = 50;
 const NEAR_MS = 60_000;
-const NEAR_INTERVAL_MS = 1000;
+const NEAR_INTERVAL_MS = { min: 1000, max: 4000 };
+/**
+ * The interval's share of the time until a near deadline. A client renews a lease after a third of its TTL, so its
+ * renewals replace the ticks.
+ */
+const NEAR_INTERVAL_SHARE = 0.4;
 const FAR_INTERVAL_MS = 10_000;
 /**
  * The share of its interval after which a group ticks along with others. Below a half, so that any two groups fall into
@@ -48,16 +54,18 @@ export function tickInMs(machine: StateMachine, applied: LogTime, passed: Elapse
   if (dueAfterEntryMs === Infinity) return Infinity;
   if (dueAfterEntryMs <= 0) {
     const waitMs = pace.isPaused() ? PAUSE_MS_MIN : Math.ceil(pace.intervalMs()) - elapsedMs;
-    return Math.min(waitMs, NEAR_INTERVAL_MS - elapsedMs);
+    return Math.min(waitMs, NEAR_INTERVAL_MS.min - elapsedMs);
   }
   const dueInMs = dueAfterMs(machine, applied, passed);
-  return Math.min(Math.max(dueInMs + ROUNDING_MS, PAUSE_MS_MIN - elapsedMs), intervalMs(dueInMs) - elapsedMs);
+  return Math.min(Math.max(dueInMs + ROUNDING_MS, PAUSE_MS_MIN - elapsedMs), intervalMs(dueAfterEntryMs) - elapsedMs);
 }
 
 export function tickNeed(machine: StateMachine, applied: LogTime, passed: Elapsed): TickNeed {
   const dueInMs = dueAfterMs(machine, applied, passed);
-  if (dueInMs === Infinity || dueInMs <= 0 || passed.elapsedMs < JOINING_SHARE * intervalMs(dueInMs)) return 'none';
-  return passed.elapsedMs < intervalMs(dueInMs) ? 'joins' : 'due';
+  if (dueInMs === Infinity || dueInMs <= 0) return 'none';
+  const passedShare = passed.elapsedMs / silenceMsMax(machine, applied);
+  if (passedShare < JOINING_SHARE) return 'none';
+  return passedShare < 1 ? 'joins' : 'due';
 }
 
 /** The time until the next deadline, once this much has passed since the applied entry. */
@@ -93,9 +101,12 @@ export function hasNearDeadline(machine: StateMachine, applied: LogTime): boolea
 
 /** Whether a deadline may pass before the second tick from the applied entry. */
 export function hasImminentDeadline(machine: StateMachine, applied: LogTime): boolean {
-  return (machine.dueInMs?.(applied) ?? Infinity) <= 2 * NEAR_INTERVAL_MS;
+  return (machine.dueInMs?.(applied) ?? Infinity) <= 2 * NEAR_INTERVAL_MS.min;
 }
 
+/** Rule 3: the interval after an entry, for the time that the entry left until the next deadline. */
 function intervalMs(dueInMs: number): number {
-  return dueInMs <= NEAR_MS ? NEAR_INTERVAL_MS : FAR_INTERVAL_MS;
+  if (dueInMs > NEAR_MS) return FAR_INTERVAL_MS;
+  const { min, max } = NEAR_INTERVAL_MS;
+  return Math.min(max, Math.max(min, Math.floor(NEAR_INTERVAL_SHARE * dueInMs)));
 }

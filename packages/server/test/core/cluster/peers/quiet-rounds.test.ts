@@ -32,6 +32,17 @@ it('an idle node delivers one round in nine to its groups, and repeats its heart
   expect(collected.mock.calls.length / REPLICAS).toBeLessThan(15);
 });
 
+it('reads, such as those that prove a watch fresh, leave the rounds quiet', () => {
+  const cluster = idleCluster();
+  const delivered = vi.spyOn(GroupReplica.prototype, 'onHeartbeatRound');
+  for (let reads = 0; reads < 9; reads += 1) {
+    const request = { type: 'revision', group: 1, atLeast: 0 } as const;
+    expect(cluster.ask(1, { type: 'group', forward: true, request })).toMatchObject({ type: 'revision' });
+    cluster.run(5 * ROUND_MS);
+  }
+  expect(delivered.mock.calls.length / REPLICAS).toBeLessThan(9);
+});
+
 const faults = [
   { fault: 'a peer is cut off', isolated: 2, afterRounds: 0 },
   { fault: 'the node itself is cut off', isolated: 1, afterRounds: 4 },
