@@ -57,6 +57,14 @@ describe('an idle tree', () => {
     expect(keysIn(tree)).toBe(3010);
   });
 
+  it('takes few samples if it is tiny', async () => {
+    const tree = await openTree(new CountedFiles());
+    await write(tree, numbers(0, 5), 100);
+    const onLive = vi.fn();
+    await tree.estimateGarbage(onLive);
+    expect(onLive).toHaveBeenCalledTimes(8);
+  });
+
   it('drops tombstones that take little space but slow scans down', async () => {
     const tree = await openTree(new CountedFiles());
     await write(tree, numbers(0, 2000), 4 * KIB);

@@ -26,6 +26,8 @@ export const GARBAGE_SHARE_MIN = 1 / 128;
 const SAMPLES = 128;
 /** A small table may hold all the tombstones. */
 const SAMPLES_PER_TABLE_MIN = 8;
+/** A tiny tree, such as that of the node records, has few records, and further samples would only repeat them. */
+const BYTES_PER_SAMPLE_MIN = 256;
 /** The size above which a block is mostly one record, and costly to sample repeatedly. */
 const LARGE_BLOCK_BYTES = 64 * 1024;
 /** Its multiples modulo 1 spread evenly, and do not fall in step with a regular pattern of deletes. */
@@ -41,13 +43,14 @@ export async function estimateGarbage(
   onLive?: (record: RecordSpan, bytes: number) => void,
 ): Promise<Garbage> {
   const totalBytes = bytesOf(tables) + referencedBytesOf(tables);
+  const totalSamples = Math.min(SAMPLES, totalBytes / BYTES_PER_SAMPLE_MIN);
   let bytes = 0;
   let tombstones = 0;
   for (const [place, table] of tables.entries()) {
     if (table.recordBytes === 0) continue;
     const newer = tables.slice(0, place);
     const tableBytes = table.recordBytes + (table.referencedBytes ?? 0);
-    const wanted = Math.max(SAMPLES_PER_TABLE_MIN, Math.ceil((SAMPLES * tableBytes) / totalBytes));
+    const wanted = Math.max(SAMPLES_PER_TABLE_MIN, Math.ceil((totalSamples * tableBytes) / totalBytes));
     const { blocks = Infinity } = table;
     const samples = table.recordBytes / blocks > LARGE_BLOCK_BYTES ? Math.min(wanted, 2 * blocks) : wanted;
     const bytesPerSample = tableBytes / samples;
