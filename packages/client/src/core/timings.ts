@@ -103,7 +103,7 @@ export const defaultClientTimings = {
   watchMoveMs: 1500,
   /** A watch reports `stale` after this long without a proof of freshness. */
   watchStaleMs: 2000,
-  /** The interval at which watches are checked against those two limits. */
+  /** The shortest interval at which watches are checked against those two limits. */
   watchCheckMs: 100,
   /** The longest back-off before a watch subscribes again. */
   watchBackoffMsMax: 500,

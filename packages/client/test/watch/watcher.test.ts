@@ -2,6 +2,7 @@ import { decodeUtf8, KvorumError } from '@kvorum/common';
 import { describe, expect, it, vi } from 'vitest';
 import type { Denial } from '../../src/core/routing/denial.ts';
 import type { Cursor, Watcher, WatchItem, WatchSpec } from '../../src/core/index.ts';
+import { Subscription } from '../../src/core/watch/subscription.ts';
 import { Watches } from '../../src/core/watch/watches.ts';
 import { GROUPS, ModelServers, NODES } from './model-servers.ts';
 
@@ -47,6 +48,15 @@ function cursorAt(revisions: readonly (number | undefined)[], clusterId = 'model
 }
 
 describe('a watcher', () => {
+  it('is checked only when it could be overdue', () => {
+    const rig = started();
+    const check = vi.spyOn(Subscription.prototype, 'check');
+    expect(rig.after(10_000)).toEqual([]);
+    const checks = check.mock.calls.length;
+    check.mockRestore();
+    expect(checks).toBeLessThan(15);
+  });
+
   it.each(['down', 'silent', 'isolated'] as const)('leaves a member that is %s before it turns stale', (fault) => {
     const rig = started();
     rig.servers.setFault(1, fault);

@@ -73,6 +73,11 @@ export class SharedSubscriptions {
     });
   }
 
+  /** Whether a target has several cohorts, which a later call of `mergeSoon` may merge. */
+  get isDivided(): boolean {
+    return this.#divided.size > 0;
+  }
+
   #merge({ cohorts }: Topic): void {
     const byRevisions = new Map<string, Cohort>();
     for (const cohort of cohorts) {

@@ -99,6 +99,7 @@ export class Subscription {
   readonly #traffic: WatchTraffic;
   readonly #listener: ChangeListener;
   readonly #onClosed: () => void;
+  readonly #onRetry: (() => void) | undefined;
   readonly #groups: readonly FollowedGroup[];
   readonly #streams = new Set<Stream>();
   readonly #retries = new Set<CancelTimer>();
@@ -116,7 +117,10 @@ export class Subscription {
   #splits: number;
   #isClosed = false;
 
-  /** `starts` must follow the host's present layout. The owner calls `check` periodically, and `onLayout`. */
+  /**
+   * `starts` must follow the host's present layout. The owner calls `onLayout`, and `check` when that is due or soon
+   * after `onRetry`.
+   */
   constructor(
     host: WatchHost,
     traffic: WatchTraffic,
@@ -124,12 +128,14 @@ export class Subscription {
     starts: readonly WatchStart[],
     listener: SubscriptionListener,
     onClosed: () => void,
+    onRetry?: () => void,
   ) {
     this.#host = host;
     this.#traffic = traffic;
     this.target = target;
     this.#listener = listener;
     this.#onClosed = onClosed;
+    this.#onRetry = onRetry;
     this.#counts = splitCountsOf(host.layout());
     this.#splits = splitsOf(host.layout() ?? {});
     this.#groups = starts.map(({ group, from }) => new FollowedGroup(host, group, from));
@@ -210,17 +216,21 @@ export class Subscription {
     else this.#listener.onSplit(layout);
   }
 
-  /** Reports stale groups, and moves groups away from members that make no progress. */
-  check(nowMs: number): void {
+  /**
+   * Reports stale groups, and moves groups away from members that make no progress. Returns when the next check is
+   * due, which is at once while a group is overdue or looks for a member.
+   */
+  check(nowMs: number): number {
     const { watchMoveMs, watchStaleMs } = this.#host.timings;
-    let isOverdue = false;
+    let dueMs = Infinity;
     for (const each of this.#groups) {
       each.refresh();
-      isOverdue ||= nowMs - each.usefulMs >= watchMoveMs || nowMs - each.freshMs >= watchStaleMs;
+      dueMs = Math.min(dueMs, each.usefulMs + watchMoveMs, each.freshMs + watchStaleMs);
     }
-    if (!isOverdue) return;
+    if (nowMs < dueMs) return this.#groups.some(({ failures }) => failures > 0) ? nowMs : dueMs;
     this.#moveStuckGroups(nowMs);
     this.#reportStaleGroups(nowMs);
+    return dueMs;
   }
 
   fail(error: KvorumError): void {
@@ -415,6 +425,7 @@ export class Subscription {
     if (groups.length === 0 || this.#isClosed) return;
     const delayMs = retryDelayMs(this.#host, failures ?? Math.min(...groups.map((each) => each.failures)));
     for (const each of groups) each.onFailure(node);
+    this.#onRetry?.();
     const endOpening = this.#traffic.beginOpening(groups.length);
     const cancelTimer = this.#host.clock.setTimer(delayMs, () => {
       cancel();

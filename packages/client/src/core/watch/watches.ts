@@ -1,6 +1,6 @@
 /**
  * The open watches and subscriptions of a client. One timer checks them all, and keeps the process alive while any is
- * open.
+ * open. While all are healthy, it sleeps until the first of them could be overdue.
  *
  * State: the watchers, of which some wait for the first layout; the subscriptions; the write gate. Invariant: the timer
  * is set exactly while a watcher or subscription is open.
@@ -38,6 +38,8 @@ export class Watches {
   readonly #heldBudget: HeldBudget;
   #skippedChecks = 0;
   #cancelTimer: CancelTimer | undefined;
+  /** Whether the timer is set for longer than `watchCheckMs`. */
+  #isSleeping = false;
   #isClosed = false;
 
   constructor(host: WatchHost, denial: () => Denial | undefined) {
@@ -66,7 +68,10 @@ export class Watches {
       heldBudget: this.#heldBudget,
       read: this.#traffic.read,
       onReady: () => this.#shared.mergeSoon(),
-      holdWrites: (group) => this.gate.hold(group, startMs),
+      holdWrites: (group) => {
+        this.#wake();
+        return this.gate.hold(group, startMs);
+      },
       onClosed: () => {
         this.#awaitingLayout.delete(watcher);
         this.#updateTimer();
@@ -96,6 +101,7 @@ export class Watches {
         this.#subscriptions.delete(subscription);
         this.#updateTimer();
       },
+      this.#wake,
     );
     this.#subscriptions.set(subscription, this.#host.clock.monotonicMs());
     if (this.#isClosed) this.#host.clock.defer(() => subscription.fail(clientClosed()));
@@ -120,14 +126,23 @@ export class Watches {
     this.failAll(clientClosed());
   }
 
+  /** Has the next check follow within `watchCheckMs`, or cancels it if nothing is open. */
   #updateTimer(): void {
-    const { clock, timings } = this.#host;
     if (this.#awaitingLayout.size + this.#subscriptions.size === 0) {
       this.#cancelTimer?.();
       this.#cancelTimer = undefined;
-      return;
-    }
-    this.#cancelTimer ??= clock.setTimer(timings.watchCheckMs, () => {
+    } else if (this.#cancelTimer === undefined || this.#isSleeping) this.#setTimer(this.#host.timings.watchCheckMs);
+  }
+
+  readonly #wake = (): void => {
+    if (this.#isSleeping) this.#updateTimer();
+  };
+
+  #setTimer(delayMs: number): void {
+    const { clock, timings } = this.#host;
+    this.#cancelTimer?.();
+    this.#isSleeping = delayMs > timings.watchCheckMs;
+    this.#cancelTimer = clock.setTimer(delayMs, () => {
       this.#cancelTimer = undefined;
       this.#updateTimer();
       // Deferred until pending input is read: a process that was paused must not mistake unread frames for silence.
@@ -144,10 +159,15 @@ export class Watches {
     if (this.#skippedChecks * SUBSCRIPTIONS_PER_CHECK < this.#subscriptions.size) return;
     this.#skippedChecks = 0;
     const denial = this.#denial();
+    const { watchCheckMs, watchMoveMs } = this.#host.timings;
+    let dueMs = nowMs + watchMoveMs;
     for (const [subscription, startMs] of this.#subscriptions) {
-      if (denial === undefined || denial.sinceMs < startMs) subscription.check(nowMs);
+      if (denial === undefined || denial.sinceMs < startMs) dueMs = Math.min(dueMs, subscription.check(nowMs));
       else subscription.fail(new KvorumError('unauthenticated', denial.message));
     }
     this.#shared.mergeSoon();
+    const hasOtherWork = this.isAwaitingLayout || !this.gate.isOpen || this.#shared.isDivided;
+    if (this.#subscriptions.size > 0 && !hasOtherWork && dueMs - nowMs > watchCheckMs)
+      this.#setTimer(Math.ceil(dueMs - nowMs));
   }
 }
