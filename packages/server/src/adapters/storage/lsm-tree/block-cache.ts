@@ -7,7 +7,7 @@
  *
  * Eviction: two generations approximate LRU. New entries go to the current generation, and a hit in the past one copies
  * the entry there. When the current generation reaches half of the limit, it becomes the past one, and the former past
- * one is dropped.
+ * one is dropped. The entries of a file are also dropped when the file is closed, because nothing can read them again.
  *
  * State: the two generations, and a hash table of recent misses.
  */
@@ -27,13 +27,17 @@ const BYTES_PER_MISS = 8 * 1024;
 /** Spreads the blocks of successive tables over the slots. */
 const TABLE_STRIDE = 7919;
 
-/** The cache key: a number for a block, and a string for a value. */
-type Name = number | string;
+/** The entries by source, and then by the block's place or the value's offset. */
+type Generation = Map<number, Map<number, Uint8Array>>;
+
+/** A _source_ is a table's number, or a negative number for a value file. */
+const sourceOfValues = (file: number): number => -1 - file;
 
 export class BlockCache {
   readonly #bytesMax: number;
-  #currentGeneration = new Map<Name, Uint8Array>();
-  #pastGeneration = new Map<Name, Uint8Array>();
+  #currentGeneration: Generation = new Map();
+  #pastGeneration: Generation = new Map();
+  /** The bytes added to the current generation. Dropped entries still count, because others may share their buffers. */
   #currentBytes = 0;
   #piece = new Uint8Array(0);
   #pieceEnd = 0;
@@ -54,33 +58,46 @@ export class BlockCache {
   find(table: number, place: number, bytes: number, key: Uint8Array, read: (into: Uint8Array) => Block): Found {
     const cached = this.get(table, place);
     if (cached !== undefined) return cached.find(key);
-    const name = table * PLACES_MAX + place;
-    if (bytes > this.#scratch.length) return new Block(this.#add(name, read(new Uint8Array(bytes)).bytes)).find(key);
+    if (bytes > this.#scratch.length)
+      return new Block(this.#add(table, place, read(new Uint8Array(bytes)).bytes)).find(key);
     // The miss is recorded before the read. A `COLD` read is repeated, so a block that was slow to fetch is always
     // admitted.
     const isAdmitted = this.#admits(table, place);
     const block = read(this.#scratch.subarray(0, bytes));
-    if (isAdmitted) return new Block(this.#addCopy(name, block.bytes)).find(key);
+    if (isAdmitted) return new Block(this.#addCopy(table, place, block.bytes)).find(key);
     const found = block.find(key);
     return found instanceof Uint8Array ? this.#values.copy(found) : found;
   }
 
   /** Returns the value. On a miss, `read` fills the buffer that it is given. */
   value({ file, offset, length }: ValueReference, read: (into: Uint8Array) => Uint8Array): Uint8Array {
-    const name = `${file}:${offset}`;
-    const cached = this.#get(name);
+    const source = sourceOfValues(file);
+    const cached = this.#get(source, offset);
     if (cached !== undefined) return cached;
-    if (length > this.#scratch.length) return this.#add(name, read(new Uint8Array(length)));
+    if (length > this.#scratch.length) return this.#add(source, offset, read(new Uint8Array(length)));
     // The offsets of equally sized values are multiples of that size, and would collide in a few slots.
     const isAdmitted = this.#admits(file, Math.floor(offset / length));
     const value = read(this.#scratch.subarray(0, length));
-    return isAdmitted ? this.#addCopy(name, value) : this.#values.copy(value);
+    return isAdmitted ? this.#addCopy(source, offset, value) : this.#values.copy(value);
+  }
+
+  dropTable(table: number): void {
+    this.#drop(table);
+  }
+
+  dropValueFile(file: number): void {
+    this.#drop(sourceOfValues(file));
   }
 
   clear(): void {
     this.#currentGeneration.clear();
     this.#pastGeneration.clear();
     this.#currentBytes = 0;
+  }
+
+  #drop(source: number): void {
+    this.#currentGeneration.delete(source);
+    this.#pastGeneration.delete(source);
   }
 
   #admits(table: number, place: number): boolean {
@@ -102,31 +119,33 @@ export class BlockCache {
   }
 
   get(table: number, place: number): Block | undefined {
-    const bytes = this.#get(table * PLACES_MAX + place);
+    const bytes = this.#get(table, place);
     return bytes && new Block(bytes);
   }
 
-  #get(name: Name): Uint8Array | undefined {
-    const bytes = this.#currentGeneration.get(name);
+  #get(source: number, place: number): Uint8Array | undefined {
+    const bytes = this.#currentGeneration.get(source)?.get(place);
     if (bytes !== undefined) return bytes;
-    const past = this.#pastGeneration.get(name);
+    const past = this.#pastGeneration.get(source)?.get(place);
     // Copies the entry, so that it does not keep a buffer of the past generation alive.
-    return past && this.#addCopy(name, past);
+    return past && this.#addCopy(source, place, past);
   }
 
-  #addCopy(name: Name, bytes: Uint8Array): Uint8Array {
+  #addCopy(source: number, place: number, bytes: Uint8Array): Uint8Array {
     const copy = this.#memoryFor(bytes.length);
     copy.set(bytes);
-    return this.#add(name, copy);
+    return this.#add(source, place, copy);
   }
 
-  #add(name: Name, bytes: Uint8Array): Uint8Array {
+  #add(source: number, place: number, bytes: Uint8Array): Uint8Array {
     if (this.#currentBytes + bytes.length > this.#bytesMax / 2) {
       this.#pastGeneration = this.#currentGeneration;
       this.#currentGeneration = new Map();
       this.#currentBytes = 0;
     }
-    this.#currentGeneration.set(name, bytes);
+    const entries = this.#currentGeneration.get(source) ?? new Map<number, Uint8Array>();
+    entries.set(place, bytes);
+    this.#currentGeneration.set(source, entries);
     this.#currentBytes += bytes.length;
     return bytes;
   }

@@ -109,6 +109,7 @@ export class DiskTable extends SharedFile implements SortedTable {
   }
 
   protected close(): void {
+    this.#cache.dropTable(this.summary.number);
     this.#index.close();
     this.#view.close();
   }

@@ -48,11 +48,15 @@ export async function checkLengths(files: StorageFiles, summaries: readonly Valu
 }
 
 class OpenFile extends SharedFile {
+  readonly #number: number;
   readonly #view: StorageView;
+  readonly #cache: BlockCache;
 
-  constructor(view: StorageView) {
+  constructor(files: StorageFiles, number: number, cache: BlockCache) {
     super();
-    this.#view = view;
+    this.#number = number;
+    this.#view = files.view(valueFileName(number));
+    this.#cache = cache;
   }
 
   read(into: Uint8Array, offset: number): void {
@@ -60,6 +64,7 @@ class OpenFile extends SharedFile {
   }
 
   protected close(): void {
+    this.#cache.dropValueFile(this.#number);
     this.#view.close();
   }
 }
@@ -96,7 +101,7 @@ export class ValueFiles extends SharedFile {
       for (const { number, bytes } of summaries) {
         const isShortened = this.#summaries.some((each) => each.number === number && each.bytes > bytes);
         const shared = isShortened ? undefined : this.#open.get(number);
-        next.#open.set(number, shared?.retain() ?? new OpenFile(this.#files.view(valueFileName(number))));
+        next.#open.set(number, shared?.retain() ?? new OpenFile(this.#files, number, this.#cache));
       }
     } catch (error) {
       next.release();
