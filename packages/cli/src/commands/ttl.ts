@@ -45,7 +45,7 @@ const touch = defineCommand({
   flags: [...guardFlags, idempotencyFlag],
   example: 'touch city 10m',
   details: [
-    'DURATION needs a unit (ms, s, m, h or d), and is from 100ms to 365d. It replaces any TTL or lease of the key.',
+    'DURATION needs a unit (ms, s, m, h or d), and is at least 100ms. It replaces any TTL or lease of the key.',
     'The version stays the same, and watchers get no event. Exit status 3 if the key does not exist.',
   ],
   parse: ({ flags }, key, ttl) => ({
