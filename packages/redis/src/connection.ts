@@ -114,7 +114,7 @@ export class Connection implements Holder, Outlet, Recipient {
       socket.cork();
       setImmediate(() => socket.uncork());
     }
-    this.#outbox.add(text);
+    this.#send(text);
     this.#account();
     const { isCrowded, crowdedBytes } = this.#session.shared;
     return this.#outbox.bytes <= Math.max(SMALL_BACKLOG_BYTES, isCrowded ? 0 : crowdedBytes / 2);
@@ -173,9 +173,15 @@ export class Connection implements Holder, Outlet, Recipient {
   #onData(chunk: Buffer): void {
     this.account?.onTraffic(chunk.length);
     this.#receivedBytes += chunk.length;
+    this.#session.shared.metrics.totals.inputBytes += chunk.length;
     if (this.#isEnding) return;
     this.#inbox.add(chunk);
     this.#advance();
+  }
+
+  #send(text: string): void {
+    this.#session.shared.metrics.totals.outputBytes += text.length;
+    this.#outbox.add(text);
   }
 
   #parse(): void {
@@ -355,7 +361,7 @@ export class Connection implements Holder, Outlet, Recipient {
   #onReplies(replies: readonly string[], isLast: boolean): void {
     this.#isWorking = false;
     for (const reply of replies) if (reply.startsWith('-')) this.#session.shared.metrics.onError(reply);
-    if (!this.#socket.destroyed) this.#outbox.add(replies.join(''));
+    if (!this.#socket.destroyed) this.#send(replies.join(''));
     if (isLast) this.#dropCommands();
     this.#advance();
   }

@@ -32,7 +32,7 @@ export class RedisGateway {
     try {
       this.#lastId += 1;
       new Connection(socket, new Session(this.#lastId, this.#shared, peer));
-      this.#shared.metrics.connectionsTotal += 1;
+      this.#shared.metrics.totals.connections += 1;
     } catch (cause) {
       socket.on('error', () => undefined).resume();
       socket.end(failureReply(cause, false), 'latin1');

@@ -1,12 +1,11 @@
 /** The gateway's metrics. The handles are kept, because looking one up by its labels is too slow for each command. */
 import type { Counter, Gauge, Metrics } from '@kvorum/common';
+import { Totals } from './totals.ts';
 
 const ERROR_CODE = /^-(TRYAGAIN|UNKNOWN|NOAUTH|NOPERM|WRONGPASS|OOM) /;
 
 export class RedisMetrics {
-  /** The totals since the start, for INFO, which cannot read a `Counter`. */
-  connectionsTotal = 0;
-  commandsTotal = 0;
+  readonly totals = new Totals(performance.now());
   /** The connections whose blocking command has not ended. */
   blockedClients = 0;
   readonly connections: Gauge;
@@ -31,7 +30,7 @@ export class RedisMetrics {
       this.#commands.set(command, counter);
     }
     counter.add(1);
-    this.commandsTotal += 1;
+    this.totals.commands += 1;
   }
 
   async countAsBlocked<Result>(command: Promise<Result>): Promise<Result> {
@@ -45,9 +44,11 @@ export class RedisMetrics {
 
   onError(encoded: string): void {
     this.#metrics.counter('redis_errors_total', { code: ERROR_CODE.exec(encoded)?.[1] ?? 'other' }).add(1);
+    this.totals.errors += 1;
   }
 
   onEvicted(reason: 'protocol' | 'stalled' | 'memory' | 'missed'): void {
     this.#metrics.counter('redis_connections_closed_total', { reason }).add(1);
+    if (reason === 'memory') this.totals.evictedConnections += 1;
   }
 }

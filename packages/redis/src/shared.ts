@@ -35,6 +35,10 @@ export interface RedisGatewayOptions {
   readonly metrics: Metrics;
   /** Kvorum's version. */
   readonly release: string;
+  /** The node's limit on client connections of all protocols. The default is the one in `settings`. */
+  readonly connectionsMax?: number;
+  /** The absolute path of the node's configuration file. */
+  readonly configFile?: string | undefined;
   /** The master name for which the gateway answers as a Sentinel. */
   readonly sentinelName?: string | undefined;
   /** Starts a thread that runs this CommonJS text. */
@@ -66,7 +70,7 @@ export interface Holder {
   destroy(): void;
 }
 
-const TICK_MS = 1000;
+export const TICK_MS = 1000;
 /**
  * The fraction of `redisBufferedBytesMax` beyond which writers are slowed. The rest is for the commands that have begun
  * to arrive.
@@ -78,6 +82,8 @@ const LONG_SHARE = 1 / 2;
 export class Shared {
   readonly metrics: RedisMetrics;
   readonly release: string;
+  readonly connectionsMax: number;
+  readonly configFile: string | undefined;
   readonly onError: (error: unknown) => void;
   readonly limits: Limits;
   /** How long a command waits for the cluster: `redisWaitMs`. */
@@ -102,6 +108,7 @@ export class Shared {
   readonly #residents: Residents;
   readonly #clock = createServerClock();
   readonly #ticks = setInterval(() => {
+    this.metrics.totals.sample(performance.now());
     for (const holder of this.connections.keys()) holder.checkLogin();
     if (this.large.isRunning) this.services.cluster.announceLargeRequest();
     void this.services.tick();
@@ -113,6 +120,8 @@ export class Shared {
     const { node, settings, metrics, release, sentinelName, startThread, onError } = options;
     this.metrics = new RedisMetrics(metrics);
     this.release = release;
+    this.connectionsMax = options.connectionsMax ?? settings.limits.clientConnectionsMax;
+    this.configFile = options.configFile;
     this.limits = settings.limits;
     this.waitMs = settings.timings.redisWaitMs;
     const { redisResultBytesMax } = settings.limits;

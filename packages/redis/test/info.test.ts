@@ -6,6 +6,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { Totals } from '../src/totals.ts';
 import { KeyCounts } from '../src/services/key-counts.ts';
 import { OwnCluster } from '../src/services/cluster/own-cluster.ts';
 import { Revisions } from '../src/services/cluster/revisions.ts';
@@ -16,7 +17,7 @@ const redis = await gateway.open();
 afterAll(() => gateway[Symbol.asyncDispose]().finally(() => cluster.close()));
 afterEach(() => vi.restoreAllMocks());
 
-const ALL = 'Server Clients Memory Persistence Stats Replication Cluster Keyspace';
+const ALL = 'Server Clients Memory Persistence Stats Replication CPU Cluster Keyspace';
 
 async function fieldsOf(section: string): Promise<Record<string, string>> {
   const text = await redis.call('info', section);
@@ -40,10 +41,48 @@ it('the totals include a closed connection and its commands', async () => {
   using other = await gateway.open();
   await other.pipeline([['multi'], ['set', 'a', 1], ['exec'], ['quit']]);
   await other.closed;
-  expect(await fieldsOf('stats')).toEqual({
+  expect(await fieldsOf('stats')).toMatchObject({
     total_connections_received: `${Number(before.total_connections_received) + 1}`,
     total_commands_processed: `${Number(before.total_commands_processed) + 5}`,
   });
+});
+
+it('counts the bytes in each direction, and the errors', async () => {
+  const report = await redis.call('info', 'stats');
+  const error = await redis.call('get');
+  const after = await fieldsOf('stats');
+  const growthOf = (name: string) => Number(after[name]) - Number(new RegExp(`${name}:(\\d+)`).exec(report)![1]);
+  expect(['total_net_input_bytes', 'total_net_output_bytes', 'total_error_replies'].map(growthOf)).toEqual([
+    '*1\r\n$3\r\nget\r\n*2\r\n$4\r\ninfo\r\n$5\r\nstats\r\n'.length,
+    report.length + error.length,
+    1,
+  ]);
+});
+
+it('a rate covers the time between the last two samples', () => {
+  const totals = Object.assign(new Totals(0), { commands: 500, inputBytes: 500 });
+  totals.sample(1000);
+  Object.assign(totals, { commands: 520, outputBytes: 600 }).sample(3000);
+  expect(totals.perSecond).toEqual({ commands: 10, inputBytes: 0, outputBytes: 300 });
+});
+
+it('counts the channels and patterns that have a subscriber', async () => {
+  using subscriber = await gateway.open();
+  await subscriber.pipeline([
+    ['subscribe', 'a'],
+    ['subscribe', 'b'],
+    ['psubscribe', 'c*'],
+  ]);
+  expect(await fieldsOf('stats')).toMatchObject({
+    pubsub_channels: '2',
+    pubsub_patterns: '1',
+    pubsubshard_channels: '0',
+  });
+});
+
+it('gives the CPU time in seconds', async () => {
+  vi.spyOn(process, 'cpuUsage').mockReturnValue({ system: 1500, user: 2_000_000 });
+  expect(await fieldsOf('cpu')).toEqual({ used_cpu_sys: '0.001500', used_cpu_user: '2.000000' });
 });
 
 it('a blocked client counts once, until it is served or leaves', async () => {
@@ -79,6 +118,17 @@ it("the server section has the connection's port, the system and whole days of u
     os: expect.stringContaining(os.release()),
     uptime_in_seconds: '250000',
     uptime_in_days: '2',
+  });
+});
+
+it('the server section identifies the process', async () => {
+  const { run_id } = await fieldsOf('server');
+  expect(run_id).toMatch(/^[\da-f]{40}$/);
+  expect(await fieldsOf('server')).toMatchObject({
+    run_id,
+    arch_bits: '64',
+    process_id: `${process.pid}`,
+    config_file: '',
   });
 });
 

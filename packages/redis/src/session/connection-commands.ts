@@ -3,7 +3,7 @@ import { clientsOf } from '@kvorum/client/internal';
 import { parseInteger } from '../data/numbers.ts';
 import type { Reply } from '../resp/reply.ts';
 import { echoed, fail, map, OK, status, syntaxError } from '../resp/reply.ts';
-import { REDIS_VERSION } from './info.ts';
+import { REDIS_VERSION } from './info-server.ts';
 import { clientInfo } from './server-commands.ts';
 import type { SessionCommands } from './session-command.ts';
 import { withSubcommands } from './session-command.ts';

@@ -1,15 +1,12 @@
 /** INFO. It computes only the sections that are asked for, and only the key counts wait for the cluster. */
-import os from 'node:os';
 import type { Reply } from '../resp/reply.ts';
 import { memoryFields } from './info-memory.ts';
+import { serverFields } from './info-server.ts';
 import type { CallerContext } from './session-context.ts';
 
 type Fields = Readonly<Record<string, string | number>>;
 
-/** The version whose replies the gateway gives. */
-export const REDIS_VERSION = '7.0.0';
-
-const DAY_S = 24 * 60 * 60;
+const KIB = 1024;
 const ALL_SECTIONS = ['all', 'default', 'everything'];
 /** How long INFO waits for a count of the keys. Libraries send a plain INFO when they connect, so its wait is short. */
 const COUNT_WAIT_MS = { plain: 500, named: 10_000 };
@@ -19,15 +16,21 @@ const SECTIONS: Readonly<Record<string, (caller: CallerContext) => Fields>> = {
   Server: serverFields,
   Clients: ({ shared }) => ({
     connected_clients: shared.connections.size,
+    maxclients: shared.connectionsMax,
     blocked_clients: shared.metrics.blockedClients,
   }),
   Memory: memoryFields,
-  Persistence: () => ({ loading: 0, rdb_bgsave_in_progress: 0, aof_enabled: 1, aof_rewrite_in_progress: 0 }),
-  Stats: ({ shared }) => ({
-    total_connections_received: shared.metrics.connectionsTotal,
-    total_commands_processed: shared.metrics.commandsTotal,
+  Persistence: () => ({
+    loading: 0,
+    // A write is on disk before its reply.
+    rdb_changes_since_last_save: 0,
+    rdb_bgsave_in_progress: 0,
+    aof_enabled: 1,
+    aof_rewrite_in_progress: 0,
   }),
+  Stats: statsFields,
   Replication: () => ({ role: 'master', connected_slaves: 0 }),
+  CPU: cpuFields,
   Cluster: () => ({ cluster_enabled: 0 }),
   Keyspace: keyspaceFields,
 };
@@ -60,17 +63,31 @@ function formatSection(title: string, fields: Fields): string {
   return `# ${title}\r\n${lines.join('')}`;
 }
 
-function serverFields({ shared, peer }: CallerContext): Fields {
-  const uptimeS = Math.floor(process.uptime());
+function statsFields({ shared }: CallerContext): Fields {
+  const { totals } = shared.metrics;
+  const { hub } = shared.services;
   return {
-    redis_version: REDIS_VERSION,
-    kvorum_version: shared.release,
-    redis_mode: 'standalone',
-    os: `${os.type()} ${os.release()} ${os.machine()}`,
-    tcp_port: peer.localAddress.slice(peer.localAddress.lastIndexOf(':') + 1),
-    uptime_in_seconds: uptimeS,
-    uptime_in_days: Math.floor(uptimeS / DAY_S),
+    total_connections_received: totals.connections,
+    total_commands_processed: totals.commands,
+    instantaneous_ops_per_sec: Math.round(totals.perSecond.commands),
+    total_net_input_bytes: totals.inputBytes,
+    total_net_output_bytes: totals.outputBytes,
+    instantaneous_input_kbps: (totals.perSecond.inputBytes / KIB).toFixed(2),
+    instantaneous_output_kbps: (totals.perSecond.outputBytes / KIB).toFixed(2),
+    rejected_connections: totals.rejectedConnections,
+    evicted_keys: 0,
+    evicted_clients: totals.evictedConnections,
+    pubsub_channels: hub.countNames('channel'),
+    pubsub_patterns: hub.countNames('pattern'),
+    pubsubshard_channels: hub.countNames('shard'),
+    latest_fork_usec: 0,
+    total_error_replies: totals.errors,
   };
+}
+
+function cpuFields(): Fields {
+  const { system, user } = process.cpuUsage();
+  return { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) };
 }
 
 function keyspaceFields({ shared, seesAllKeys }: CallerContext): Fields {

@@ -22,7 +22,7 @@ import type { Protocol } from '../resp/encode-reply.ts';
 import { encodeReply } from '../resp/encode-reply.ts';
 import { arityError, fail, ReplyError } from '../resp/reply.ts';
 import type { Received, Words } from '../resp/request-parser.ts';
-import type { Login, Shared } from '../shared.ts';
+import type { Login, RedisCaller, Shared } from '../shared.ts';
 import { Blocking } from './blocking.ts';
 import { commandAnswererFor } from './command-queries.ts';
 import { checkDeferrable } from './deferred-commands.ts';
@@ -148,7 +148,7 @@ export class Session implements SessionContext {
   }
 
   logIn(password: string | undefined): void {
-    const caller = this.peer.authenticate(password);
+    const caller = this.#authenticate(password);
     if (caller === undefined && password !== undefined)
       fail('WRONGPASS invalid username-password pair or user is disabled.');
     if (this.subscriptions.size > 0 && caller?.id !== this.#login?.callerId)
@@ -285,6 +285,16 @@ export class Session implements SessionContext {
       }
       return '';
     };
+  }
+
+  #authenticate(password: string | undefined): RedisCaller | undefined {
+    try {
+      return this.peer.authenticate(password);
+    } catch (cause) {
+      const isFull = cause instanceof KvorumError && cause.code === 'limit-exceeded';
+      if (isFull) this.shared.metrics.totals.rejectedConnections += 1;
+      throw cause;
+    }
   }
 
   #loggedIn(): Login {

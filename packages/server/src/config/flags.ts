@@ -27,6 +27,8 @@ import { checkUnknownVariables } from './variables.ts';
 export type { SecurityFlags };
 
 export interface ServerFlags {
+  /** The absolute path of `--config`. @internal */
+  readonly configFile?: string;
   readonly port: number;
   readonly join: Address | undefined;
   /** The initial nodes of the cluster, the first of which is the bootstrap node. The list is the same on every node. */
@@ -116,6 +118,7 @@ type Derived =
   | 'formationGiven';
 
 interface RawFlags extends Omit<ServerFlags, Derived>, SecurityOptions {
+  readonly config?: string;
   readonly server?: Address;
   readonly allowedHost?: readonly string[];
   readonly peerDelay?: readonly PeerDelay[];
@@ -222,6 +225,7 @@ function toServerFlags(command: Command): ServerFlags {
   checkReplication(raw, replication);
   checkAddresses(raw);
   const {
+    config,
     server: join,
     dataDir = defaultDataDir(raw.port),
     allowedHost: allowedHosts = [],
@@ -261,6 +265,7 @@ function toServerFlags(command: Command): ServerFlags {
     heartbeatRoundMs,
     electionTimeoutMs,
     formationGiven,
+    ...(config !== undefined && { configFile: path.resolve(config) }),
     ...(deadAfterMs !== undefined && { deadAfterMs }),
     ...(scrubIntervalMs !== undefined && { scrubIntervalMs }),
     ...(shutdownDelayMs !== undefined && { shutdownDelayMs }),

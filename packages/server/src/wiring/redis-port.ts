@@ -44,7 +44,7 @@ import { RedisPortUnusable } from '../process/start-failure.ts';
 const SATURATION_WINDOW_MS = 2000;
 
 export interface RedisPortDependencies {
-  readonly flags: Pick<ServerFlags, 'redisAdvertise' | 'redisFailover' | 'redisSentinelName'>;
+  readonly flags: Pick<ServerFlags, 'configFile' | 'redisAdvertise' | 'redisFailover' | 'redisSentinelName'>;
   readonly settings: Settings;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -107,6 +107,8 @@ export async function openRedisPort(at: Address, dependencies: RedisPortDependen
     settings,
     metrics,
     release: packageVersion(),
+    connectionsMax: budget.slots,
+    configFile: flags.configFile,
     sentinelName: flags.redisSentinelName,
     startThread: (program) => startThread('redis', program, YOUNG_GENERATION_MIB, STACK_MIB),
     onError: (error) => {

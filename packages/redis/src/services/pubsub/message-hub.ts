@@ -133,6 +133,11 @@ export class MessageHub {
     if (kind === 'pattern') this.#globs.delete(name);
   }
 
+  /** The number of channels or patterns that have a subscriber at this node. */
+  countNames(kind: SubscriptionKind): number {
+    return this.#subscribed[kind].size;
+  }
+
   /** Forgets a subscriber, which must have removed all its subscriptions and counts. */
   leave(subscriber: Subscriber): void {
     this.#listeners.delete(subscriber);
