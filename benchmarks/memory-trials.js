@@ -4,7 +4,7 @@
  */
 import { Cluster } from './lib/cluster.js';
 import { benchmark, names, numbers, positiveInteger } from './lib/flags.js';
-import { liveMibOf, REPORTS_LIVE_HEAP } from './lib/live-heap.js';
+import { liveHeapOf, REPORTS_LIVE_HEAP } from './lib/live-heap.js';
 import { MIB, usageOf } from './lib/processes.js';
 import { table } from './lib/table.js';
 import { churn } from './memory/churn.js';
@@ -32,7 +32,7 @@ for (const name of flags.trials) {
   const report = async (phase) => {
     const seconds = (performance.now() - startMs) / 1000;
     const peaksMib = cluster.pids.map((pid) => usageOf(pid).peakBytes / MIB);
-    const liveMib = await Promise.all(cluster.processes.map(liveMibOf));
+    const liveMib = (await Promise.all(cluster.processes.map(liveHeapOf))).map((heap) => heap.liveMib);
     row(name, phase, seconds, peaksMib, liveMib);
     if (peaksMib.some((mib, index) => mib > budgetOf(index))) process.exitCode = 1;
     startMs = performance.now();

@@ -5,7 +5,7 @@
  */
 import { Cluster } from './lib/cluster.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
-import { liveMibOf, REPORTS_LIVE_HEAP } from './lib/live-heap.js';
+import { liveHeapOf, REPORTS_LIVE_HEAP } from './lib/live-heap.js';
 import { paced } from './lib/load.js';
 import { descriptorsOf, filesIn, meter, MIB, usageOf } from './lib/processes.js';
 import { print, showFailures, table } from './lib/table.js';
@@ -32,12 +32,13 @@ const cluster = await Cluster.start({
 const client = await cluster.connect();
 if (!flags.defaultSettings) await client.cluster.setHistory(SMALL_HISTORY);
 const visits = await openVisits(cluster, client);
-const row = table(['Minute', ...Object.values(FIGURES).map(({ title }) => title), 'Failed']);
+const row = table(['Minute', ...Object.values(FIGURES).map(({ title }) => title), 'Code in the heap, MiB', 'Failed']);
 const minutes = [];
 while (minutes.length < flags.minutes) {
   const minute = await measureMinute();
   minutes.push(minute);
-  row(minutes.length, ...Object.keys(FIGURES).map((figure) => minute[figure]), showFailures(minute.failures));
+  const figures = Object.keys(FIGURES).map((figure) => minute[figure]);
+  row(minutes.length, ...figures, minute.codeMib, showFailures(minute.failures));
 }
 await visits.close();
 await cluster.stop();
@@ -49,14 +50,19 @@ process.exit(verdict.problems.length === 0 ? 0 : 1);
 async function measureMinute() {
   const used = meter(cluster.pids);
   const { count, failures } = await paced(flags.rate, 60, visits.next);
-  return {
-    failures,
+  const usage = {
     cpuMs: used('cpuUs').map((us) => us / 1000 / count),
     rssMib: cluster.pids.map((pid) => usageOf(pid).memoryBytes / MIB),
     descriptors: cluster.pids.map(descriptorsOf),
     files: cluster.founders.map((index) => filesIn(cluster.directoryOf(index)).length),
-    // Measuring the heap collects its garbage. The last server is spared, so that its RSS is that of a user's server.
-    heapMib: await Promise.all(cluster.processes.slice(0, -1).map(liveMibOf)),
+  };
+  // Measuring the heap collects its garbage. The last server is spared, so that its RSS is that of a user's server.
+  const heaps = await Promise.all(cluster.processes.slice(0, -1).map(liveHeapOf));
+  return {
+    ...usage,
+    failures,
+    heapMib: heaps.map(({ liveMib }) => liveMib),
+    codeMib: heaps.map(({ codeMib }) => codeMib),
   };
 }
 

@@ -7,7 +7,9 @@ export const REPORTS_LIVE_HEAP = {
   NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --import=${new URL('report-live-heap.js', import.meta.url)}`,
 };
 
-export async function liveMibOf(server) {
+/** `liveMib` includes `codeMib`, the compiled code. */
+export async function liveHeapOf(server) {
   server.send('live-heap');
-  for await (const [{ liveBytes }] of on(server, 'message')) if (liveBytes !== undefined) return liveBytes / MIB;
+  for await (const [{ liveBytes, codeBytes }] of on(server, 'message'))
+    if (liveBytes !== undefined) return { liveMib: liveBytes / MIB, codeMib: codeBytes / MIB };
 }

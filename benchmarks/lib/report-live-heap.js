@@ -1,8 +1,8 @@
 /**
  * Preloaded into a server. It answers the message `live-heap` with the size of the main thread's heap and buffers,
- * without garbage.
+ * without garbage, and with the part of it that is compiled code.
  */
-import { setFlagsFromString } from 'node:v8';
+import { getHeapCodeStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 process.on('message', (message) => {
@@ -11,5 +11,7 @@ process.on('message', (message) => {
   // The second collection waits until the first has freed its buffers.
   runInNewContext('gc(); gc()');
   const { heapUsed, external } = process.memoryUsage();
-  process.send({ liveBytes: heapUsed + external });
+  const code = getHeapCodeStatistics();
+  const codeBytes = code.code_and_metadata_size + code.bytecode_and_metadata_size;
+  process.send({ liveBytes: heapUsed + external, codeBytes });
 });
