@@ -12,7 +12,7 @@ it.each(['db0:subexpiry=1', 'db0:keys_with_volatile_items=1', ''])(
       Promise.resolve(
         { info, scan: ['0', []], hpttl: words.slice(3).map((field) => (field === 'f1500' ? 9 : -1)) }[command],
       );
-    const source = new Source({ in: () => call } as unknown as Connection, true, vi.fn());
+    const source = new Source({ in: () => call } as unknown as Connection, vi.fn());
     await source.list(new FileSorter(), undefined);
     const hasTtls = (length: number) => {
       const read = () => [Array.from({ length }, (_, at) => [`f${at}`, ''])];
