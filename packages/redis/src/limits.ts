@@ -64,6 +64,8 @@ export interface RunLimits {
   readonly keysMax: number;
   /** What it reads, and what a script passes to commands. */
   readonly resultBytesMax: number;
+  /** The budget that sizes what a thread keeps between batches: its page cache and its garbage. */
+  readonly threadBytesMax: number;
   /** The CPU time of one run. */
   readonly runMs: number;
   /** The time for all its attempts. */
@@ -72,7 +74,7 @@ export interface RunLimits {
 
 export function ordinaryLimits(resultBytesMax: number): RunLimits {
   const sizes = { requestBytesMax: REQUEST_BYTES_MAX, keysMax: EXTENDED_TRANSACTION_STEPS_MAX, resultBytesMax };
-  return { isLarge: false, ...sizes, runMs: 2000, retryMs: RETRY_MS_MAX };
+  return { isLarge: false, ...sizes, threadBytesMax: resultBytesMax, runMs: 2000, retryMs: RETRY_MS_MAX };
 }
 
 /**
@@ -90,6 +92,7 @@ export function largeLimits(resultBytesMax: number): RunLimits {
     // At any budget, a request may have as many blind writes as reads.
     keysMax: Math.max(2 * EXTENDED_TRANSACTION_STEPS_MAX, Math.floor(132_000 * share)),
     resultBytesMax: Math.floor(resultBytesMax * (1 + 2 * share)),
+    threadBytesMax: resultBytesMax,
     runMs: 30_000,
     retryMs: LARGE_RETRY_MS_MAX,
   };

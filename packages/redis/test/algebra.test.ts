@@ -1,5 +1,5 @@
 /** What the comparison with Redis cannot show about set algebra and random members: costs, limits and fairness. */
-import { hasPhrase } from '@kvorum/common/internal';
+import { hasPhrase, hiddenKinds } from '@kvorum/common/internal';
 import { beforeAll, expect, it, vi } from 'vitest';
 import { requestOf } from '../src/commands/request.ts';
 import type { Stored } from '../src/data/draft-host.ts';
@@ -12,17 +12,27 @@ import { FINALIZED, MemoryStore } from './support/memory-store.ts';
 const store = new MemoryStore();
 const call = (line: string) => store.call(...line.split(' '));
 const numbered = (length: number, step = 1) => Array.from({ length }, (_, at) => `${at * step}`.padStart(40, '0'));
+/** The keys and heads of collections with long members, without their pages. */
+let heavyHeads: Map<string, string>;
 
 beforeAll(() => {
   store.call('sadd', 'large', ...numbered(6000));
   store.call('sadd', 'medium', ...numbered(1000));
   store.call('sadd', 'few', ...numbered(5, 1700));
+
+  const heavy = new MemoryStore();
+  const members = numbered(1000).map((member) => member.padEnd(3000));
+  heavy.call('sadd', 'heavy', ...members);
+  heavy.call('zadd', 'ranked', ...members.slice(500).flatMap((member) => ['1', member]));
+  heavy.call('sadd', 'few', 'member');
+  const isPage = (key: string) => key.startsWith(hiddenKinds.attachment) && !key.endsWith('}');
+  heavyHeads = new Map([...heavy.keys].filter(([key]) => !isPage(key)));
 });
 
 /** Runs a MULTI as the event loop does once it has read everything. The keys `a`, `b` and `c` are absent. */
-function runMulti(lines: string[], resultBytesMax = RESULT_BYTES_MAX) {
+function runMulti(lines: string[], resultBytesMax = RESULT_BYTES_MAX, keys = store.keys) {
   const reads = new Map<string, Stored | undefined>(['a', 'b', 'c', KEPT_PREFIXES].map((key) => [key, undefined]));
-  for (const [key, value] of store.keys) reads.set(key, { value, version: 1, expiresInMs: undefined });
+  for (const [key, value] of keys) reads.set(key, { value, version: 1, expiresInMs: undefined });
   const commands = lines.map((line) => line.split(' '));
   const steps = [requestOf(commands, { protocol: 2, database: 0, watched: new Map() })];
   const batch = { steps, reads, nowMs: 7000, clock: createServerClock(), layout: FINALIZED };
@@ -58,6 +68,20 @@ it.each(['sunion large few', 'sinter large large', 'sdiff large few', 'srandmemb
 
 it('a union of 240,000 members must run as a large request, which has more time', () => {
   const { message } = runMulti([`sunion${' large'.repeat(40)}`]) as { message: string };
+  expect(hasPhrase(message, 'too-many-redis-keys')).toBe(true);
+});
+
+it.each([
+  'sunionstore a heavy few',
+  'sinterstore a heavy heavy',
+  'sdiffstore a heavy few',
+  'zunionstore a 2 ranked few',
+  'zinterstore a 2 ranked ranked',
+  'zdiffstore a 2 ranked few',
+  'zrangestore a ranked 0 -1',
+  'copy ranked a',
+])('"%s" becomes a large request before it reads a page, because its result needs a commit in parts', (line) => {
+  const { message } = runMulti([line], RESULT_BYTES_MAX, heavyHeads) as { message: string };
   expect(hasPhrase(message, 'too-many-redis-keys')).toBe(true);
 });
 

@@ -38,6 +38,54 @@ it('sends a thread each read once, including those that arrive between its reque
   expect(answers).toEqual([['a'], [], ['late guess', 'b', 'c']]);
 });
 
+/** Returns an ordinary thread, a function that creates a borrower, and the workers that either has started. */
+function lendingThread() {
+  const workers: { terminate: () => Promise<number> }[] = [];
+  const start = () => {
+    const postMessage = () => setImmediate(() => worker.emit('message', { type: 'done' }));
+    const worker = Object.assign(new EventEmitter(), { postMessage, terminate: vi.fn(async () => 0) });
+    workers.push(worker);
+    return worker as unknown as Worker;
+  };
+  const lender = new BatchThread(start);
+  const newBorrower = () => {
+    const borrower = new BatchThread(start);
+    borrower.borrowFrom(lender);
+    return borrower;
+  };
+  return { lender, newBorrower, workers };
+}
+
+it('starts one thread for a lender and its borrowers, if they take turns', async () => {
+  const { lender, newBorrower, workers } = lendingThread();
+  for (const borrower of [newBorrower(), newBorrower()]) {
+    await runAs('a', borrower);
+    await borrower.close();
+    await runAs('a', lender);
+  }
+  expect(workers).toHaveLength(1);
+  expect(workers[0].terminate).not.toHaveBeenCalled();
+});
+
+it('takes no thread from a busy lender, and ends its own at the close', async () => {
+  const { lender, newBorrower, workers } = lendingThread();
+  const borrower = newBorrower();
+  await Promise.all([runAs('a', lender), runAs('a', borrower)]);
+  await borrower.close();
+  expect(workers[0].terminate).not.toHaveBeenCalled();
+  expect(workers[1].terminate).toHaveBeenCalled();
+});
+
+it('ends a borrowed thread if the lender has closed', async () => {
+  const { lender, newBorrower, workers } = lendingThread();
+  const borrower = newBorrower();
+  await runAs('a', lender);
+  await runAs('a', borrower);
+  await lender.close();
+  await borrower.close();
+  expect(workers[0].terminate).toHaveBeenCalled();
+});
+
 it('stops a script only after the process has had CPU time for it', async () => {
   vi.useFakeTimers();
   let user = 0;

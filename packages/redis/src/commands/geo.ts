@@ -13,7 +13,7 @@ import { reading, writing } from './command.ts';
 import type { Query, SearchForm } from './geo-arguments.ts';
 import { parsePosition, parseUnit, QueryParser } from './geo-arguments.ts';
 import { addScored } from './sorted-sets.ts';
-import { storeResult } from './store-result.ts';
+import { expectResult, extentOfPart, storeResult } from './store-result.ts';
 
 /** About the memory of one detail of a match in a reply. */
 const DETAIL_BYTES = 128;
@@ -90,7 +90,10 @@ function search(draft: Draft, form: SearchForm, args: Arguments): Reply {
   const { area, order, count, takesAny, details } = query;
   const matches = new GeoSearch(area, takesAny ? 'scan' : order).find(draft.host, source.order, count);
   if (takesAny) matches.sort(comparatorOf(order));
-  if (query.target !== undefined) return store(draft, query.target, query, matches);
+  if (query.target !== undefined) {
+    expectResult(draft, 'zset', extentOfPart(source, matches.length));
+    return store(draft, query.target, query, matches);
+  }
   checkResultBytes(matches.length * details.size * DETAIL_BYTES, draft.host.resultBytesMax);
   return matches.map((match) => (details.size === 0 ? match.member : withDetails(match, query)));
 }

@@ -76,6 +76,7 @@ function copy(draft: Draft, [from, to, ...words]: Arguments): Reply {
   draft.database = target;
   try {
     if (!replaces && draft.has(to)) return 0;
+    if (typeOf(value) !== 'string') draft.host.expectWork?.(0, bytesOf(value));
     // The copy must share neither entries nor pages with its source.
     const copied = value instanceof LongText ? value.slice() : decodeValue(encodeValue(value));
     if (hasLongValue(copied)) countLongBytes(draft, to, bytesOf(copied));

@@ -11,7 +11,8 @@ import { fail, syntaxError } from '../resp/reply.ts';
 import type { Arguments, Command, Commands } from './command.ts';
 import { allKeys, reading, writing } from './command.ts';
 import { rangeReply } from './sorted-sets.ts';
-import { storeResult } from './store-result.ts';
+import type { Extent } from './store-result.ts';
+import { expectResult, storeResult } from './store-result.ts';
 
 interface Query {
   inputs: readonly Input[];
@@ -22,26 +23,34 @@ interface Query {
 
 type Option = 'weights' | 'aggregate' | 'withscores' | 'limit';
 
+/** Returns the extent of the largest result that an operation can have. There is at least one input. */
+type Bound = (inputs: readonly Extent[]) => Extent;
+
 const SCORING: readonly Option[] = ['weights', 'aggregate'];
+
+const allInputs: Bound = (inputs) =>
+  inputs.reduce((sum, { size, bytes }) => ({ size: sum.size + size, bytes: sum.bytes + bytes }));
+const smallestInput: Bound = (inputs) => inputs.reduce((least, each) => (each.size < least.size ? each : least));
+const firstInput: Bound = ([first]) => first as Extent;
 
 export const setAlgebraCommands: Commands = {
   sunion: returningSet(union),
-  sunionstore: storingSet(union),
+  sunionstore: storingSet(union, allInputs),
   sinter: returningSet(intersection),
-  sinterstore: storingSet(intersection),
+  sinterstore: storingSet(intersection, smallestInput),
   sintercard: reading(-3, countInSets, countedKeys),
   sdiff: returningSet(difference),
-  sdiffstore: storingSet(difference),
+  sdiffstore: storingSet(difference, firstInput),
 };
 
 export const sortedAlgebraCommands: Commands = {
   zunion: returningSorted('zunion', union, SCORING),
-  zunionstore: storingSorted('zunionstore', union, SCORING),
+  zunionstore: storingSorted('zunionstore', union, allInputs, SCORING),
   zinter: returningSorted('zinter', intersection, SCORING),
-  zinterstore: storingSorted('zinterstore', intersection, SCORING),
+  zinterstore: storingSorted('zinterstore', intersection, smallestInput, SCORING),
   zintercard: reading(-3, countInSorted, countedKeys),
   zdiff: returningSorted('zdiff', difference, []),
-  zdiffstore: storingSorted('zdiffstore', difference, []),
+  zdiffstore: storingSorted('zdiffstore', difference, firstInput, []),
 };
 
 function returningSet(operation: Operation): Command {
@@ -52,9 +61,12 @@ function returningSet(operation: Operation): Command {
   return reading(-2, run, allKeys);
 }
 
-function storingSet(operation: Operation): Command {
-  const run: Command['run'] = (draft, [target, ...keys]) =>
-    storeResult(draft, target, 'set', operation(draft.host, setsAt(draft, keys), aggregates.sum));
+function storingSet(operation: Operation, boundOf: Bound): Command {
+  const run: Command['run'] = (draft, [target, ...keys]) => {
+    const inputs = setsAt(draft, keys);
+    expectResult(draft, 'set', boundOf(inputs.map(({ members }) => members)));
+    return storeResult(draft, target, 'set', operation(draft.host, inputs, aggregates.sum));
+  };
   return writing(-3, run, allKeys);
 }
 
@@ -73,9 +85,10 @@ function returningSorted(name: string, operation: Operation, options: readonly O
   return reading(-3, run, countedKeys);
 }
 
-function storingSorted(name: string, operation: Operation, options: readonly Option[]): Command {
+function storingSorted(name: string, operation: Operation, boundOf: Bound, options: readonly Option[]): Command {
   const run: Command['run'] = (draft, [target, ...args]) => {
     const { inputs, aggregate } = parseQuery(draft, name, args, options);
+    expectResult(draft, 'zset', boundOf(inputs.map(({ members }) => members)));
     return storeResult(draft, target, 'zset', operation(draft.host, inputs, aggregate));
   };
   return writing(-4, run, ([target, ...args]) => [target, ...countedKeys(args)]);

@@ -14,7 +14,7 @@ import { blockingMultiPop, blockingPop, multiPop } from './pops.ts';
 import { collectionScan } from './scan-options.ts';
 import type { Range } from './sorted-ranges.ts';
 import { byMember, byRank, byScore, sliceOf } from './sorted-ranges.ts';
-import { storeResult } from './store-result.ts';
+import { expectResult, extentOfPart, storeResult } from './store-result.ts';
 
 const sortedAt = (draft: Draft, key: string): SortedSet => draft.collection(key, 'zset');
 const pops = {
@@ -195,17 +195,27 @@ export function rangeReply(entries: readonly Scored[], hasScores: boolean): Repl
 
 function select(draft: Draft, args: Arguments, implied?: string, reverses = false): Reply {
   const selection = parseSelection(args.slice(3), implied, reverses);
-  const entries = selectedEntries(draft, args, selection);
+  const { sorted, range, start, end } = selectedPart(draft, args, selection);
+  const entries = sliceOf(sorted, range, start, end);
   return rangeReply(selection.isReversed ? entries.reverse() : entries, selection.hasScores);
 }
 
 function storeRange(draft: Draft, args: Arguments): Reply {
   const selection = parseSelection(args.slice(4), undefined, false, false);
-  return storeResult(draft, args[0], 'zset', selectedEntries(draft, argumentsOf(args), selection));
+  const { sorted, range, start, end } = selectedPart(draft, argumentsOf(args), selection);
+  expectResult(draft, 'zset', extentOfPart(sorted, end - start));
+  return storeResult(draft, args[0], 'zset', sliceOf(sorted, range, start, end));
 }
 
-/** Returns the entries of the range, the lowest first. */
-function selectedEntries(draft: Draft, [key, from, to]: Arguments, selection: Selection): Scored[] {
+/** The members of a sorted set from rank `start` up to `end`, in the order of the range. */
+interface Part {
+  readonly sorted: SortedSet;
+  readonly range: Range;
+  readonly start: number;
+  readonly end: number;
+}
+
+function selectedPart(draft: Draft, [key, from, to]: Arguments, selection: Selection): Part {
   const { by = 'byrank', isReversed, offset, count } = selection;
   const [min, max] = isReversed ? [to, from] : [from, to];
   const range = by === 'byrank' ? byRank(from, to, isReversed) : (by === 'bylex' ? byMember : byScore)(min, max);
@@ -214,5 +224,5 @@ function selectedEntries(draft: Draft, [key, from, to]: Arguments, selection: Se
   const skipped = by === 'byrank' ? 0 : offset < 0 ? end - start : Math.min(offset, end - start);
   const length = Math.min(end - start - skipped, count < 0 ? Infinity : count);
   const first = isReversed ? end - skipped - length : start + skipped;
-  return sliceOf(sorted, range, first, first + length);
+  return { sorted, range, start: first, end: first + length };
 }

@@ -7,6 +7,23 @@ import { encodeScore, SortedSet } from '../data/sorted-set.ts';
 
 /** The time to store a member, in members of a union. A sorted set has two trees. */
 const STORING_COST = { set: 0.5, zset: 3 };
+const TREE_COUNTS = { set: 1, zset: 2 };
+
+/** The members that a result can have at most, and about their size in one tree. */
+export type Extent = Pick<Dictionary, 'size' | 'bytes'>;
+
+/**
+ * Announces the work of storing a result. A command calls it before it computes the result, because a request that
+ * moves to a thread, or becomes a large request, starts again.
+ */
+export function expectResult(draft: Draft, type: 'set' | 'zset', { size, bytes }: Extent): void {
+  draft.host.expectWork?.(STORING_COST[type] * size, TREE_COUNTS[type] * bytes);
+}
+
+/** Returns the extent of so many average members of the sorted set. */
+export function extentOfPart({ order }: SortedSet, size: number): Extent {
+  return { size, bytes: size === 0 ? 0 : (order.top.bytes * size) / order.size };
+}
 
 /**
  * Replaces the key's value and TTL, or deletes the key for an empty result. Returns the number of members. The result
@@ -18,7 +35,6 @@ export function storeResult(draft: Draft, key: string, type: 'set' | 'zset', ent
     return 0;
   }
   const bytes = entries.reduce((sum, { member }) => sum + MEMBER_BYTES + member.length, 0);
-  draft.host.expectWork?.(STORING_COST[type] * entries.length);
   draft.countComputed(key, bytes);
   const fields = new Dictionary();
   for (const { member, score } of entries) fields.set(member, type === 'set' ? '' : encodeScore(score));

@@ -74,8 +74,11 @@ export interface DraftHost {
   readonly pageCache: { get(key: string): string | undefined; set(key: string, text: string): unknown };
   /** Returns once `reads` has these keys and queries. Otherwise it throws, and the draft is of no further use. */
   fetch(needs: readonly string[]): void;
-  /** Called before a command handles so many elements. Throws like `fetch` if it needs a thread or more time. */
-  expectWork?(elements: number): void;
+  /**
+   * Called before a command handles so many elements, and writes about so many bytes of pages. Throws like `fetch` if
+   * it needs a thread, more time, or a commit in parts.
+   */
+  expectWork?(elements: number, writtenBytes?: number): void;
   /** Counts the bytes that a batch with scripts handles on the event loop. Throws like `fetch` if it needs a thread. */
   readonly charge?: ((bytes: number) => void) | undefined;
 }

@@ -81,6 +81,8 @@ const ELEMENTS_ON_LOOP_MAX = 5000;
  * many keys do.
  */
 const ELEMENTS_PER_KEY = 12;
+/** The bytes of new pages that count as one element. Pages that need a commit in parts thus make a request large. */
+const WRITTEN_BYTES_PER_ELEMENT = 14;
 /** What `charge` counts for an element. */
 const ELEMENT_BYTES = 256;
 /** Ends a run as `out-of-time`. */
@@ -105,8 +107,8 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
     throw UNREAD;
   };
   let allElements = 0;
-  const expectWork = (elements: number): void => {
-    allElements += elements;
+  const expectWork = (elements: number, writtenBytes = 0): void => {
+    allElements += Math.max(elements, writtenBytes / WRITTEN_BYTES_PER_ELEMENT);
     if (!batch.isLarge) checkKeyCount(allElements / ELEMENTS_PER_KEY, batch.keysMax);
     if (runner.read === undefined && elements > ELEMENTS_ON_LOOP_MAX) throw TOO_SLOW;
     charge?.(ELEMENT_BYTES * elements);

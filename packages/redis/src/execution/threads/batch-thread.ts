@@ -3,8 +3,8 @@
  * takes too long or crashes it. The thread blocks while a read is made for it. A batch that has waited long ends as
  * `unread` if others need the thread.
  *
- * State: the thread, which starts on first use, and the batches that wait. Invariant: a thread that was stopped gets no
- * further batch.
+ * State: the thread, which starts on first use, and the batches that wait. Invariants: a thread that was stopped gets no
+ * further batch; a thread changes its owner only while it is idle.
  */
 import type { Worker } from 'node:worker_threads';
 import { Gate } from '@kvorum/client/internal';
@@ -39,6 +39,7 @@ export class BatchThread {
   readonly #shared = new Int32Array(new SharedArrayBuffer(12));
   readonly #gate = new Gate(1, 'slow scripts or transactions');
   #worker: Worker | undefined;
+  #lender: BatchThread | undefined;
   /** The number of batches that run or wait. */
   #batchCount = 0;
   #isClosed = false;
@@ -57,9 +58,25 @@ export class BatchThread {
       });
   }
 
+  /**
+   * Makes the first batch take the lender's thread if that is idle. The lender starts another one if it needs it, and
+   * otherwise gets this one at the close. A new thread is slow until V8 has optimized its code.
+   */
+  borrowFrom(lender: BatchThread): void {
+    this.#lender = lender;
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
+    if (this.#lender !== undefined) this.#handOverTo(this.#lender);
     await this.#worker?.terminate();
+  }
+
+  /** Moves an idle thread to an owner that is open and has none. */
+  #handOverTo(owner: BatchThread): void {
+    if (this.#batchCount > 0 || owner.#isClosed || owner.#worker !== undefined) return;
+    owner.#worker = this.#worker;
+    this.#worker = undefined;
   }
 
   async #runCopy(whole: Batch, run: ThreadRun): Promise<ThreadOutcome> {
@@ -74,6 +91,7 @@ export class BatchThread {
   #runNow(batch: Batch, { deadlineMs, mayAssume, read }: ThreadRun, unsent: UnsentReads): Promise<ThreadOutcome> {
     if (this.#isClosed) throw new KvorumError('busy', 'the node is shutting down');
     const shared = this.#shared;
+    if (this.#lender !== undefined) this.#lender.#handOverTo(this);
     this.#worker ??= this.#startWorker().on('error', () => undefined);
     const worker = this.#worker;
     return new Promise((resolve, reject) => {

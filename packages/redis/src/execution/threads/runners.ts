@@ -44,6 +44,11 @@ export class Runners {
         : new ScriptRunner(this.#scriptThread, { luaProgram, turns, pageCache: this.#pageCache });
   }
 
+  /** Shares the lender's thread for slow batches. That for scripts is not shared, because Lua's memory never shrinks. */
+  borrowFrom(lender: Runners): void {
+    this.#slowBatchThread.borrowFrom(lender.#slowBatchThread);
+  }
+
   /** Runs the batch once. */
   run(input: Omit<Batch, keyof RunLimits>, run: Run): Promise<ThreadOutcome> {
     const batch = extended(input, this.limits);

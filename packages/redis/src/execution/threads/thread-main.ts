@@ -28,7 +28,7 @@ let pageCache: DraftHost['pageCache'] | undefined;
 // An exception ends the thread, and with it an engine that may be broken.
 port.on('message', (task: ThreadTask) => {
   const running = task.batch.isLarge ? runPacked(task) : run(task);
-  void running.then((outcome) => port.postMessage(outcome)).then(() => limitGarbage(task.batch.resultBytesMax));
+  void running.then((outcome) => port.postMessage(outcome)).then(() => limitGarbage(task.batch.threadBytesMax));
 });
 
 function runPacked(packed: ThreadTask): Promise<unknown> {
@@ -44,7 +44,7 @@ async function run({ batch, mayAssume, shared }: ThreadTask): Promise<ThreadOutc
   const expected: string[] = [];
   let endMs = performance.now() + batch.runMs / 2;
   const assumptions = mayAssume ? new Assumptions(batch.keysMax) : undefined;
-  pageCache ??= createPageCache(batch.resultBytesMax);
+  pageCache ??= createPageCache(batch.threadBytesMax);
   const ran = runBatch(batch, {
     pageCache,
     // A batch that has run out of time ends between two steps, so that the executor splits it.

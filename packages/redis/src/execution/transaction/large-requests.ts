@@ -2,8 +2,9 @@
  * Runs the requests that exceed the ordinary limits, one at a time. Each gets a thread and a budget of its own, so that
  * no ordinary request waits for it.
  *
- * A thread ends with its request, which frees its memory. Only scripts with a long value leave their thread to the next
- * such script, because they come in series, and run for much less time than a thread takes to start.
+ * A thread ends with its request, which frees its memory. There are two exceptions, because a new thread can cost more
+ * than the request. Plain commands borrow the ordinary thread for slow batches, and scripts with a long value leave
+ * their thread to the next such script.
  *
  * State: the requests that wait, and the threads of the latest one. Invariant: there is at most one set of threads.
  */
@@ -72,6 +73,7 @@ export class LargeRequests {
       const store = new Store(client, account, budget, services, answerCommand);
       this.#runners ??= new Runners(this.#startThread, limits);
       const runners = this.#runners;
+      runners.borrowFrom(host.runners);
       services.cluster.announceLargeRequest();
       this.#isRunning = true;
       return work({ ...host, store, runners }).finally(async () => {
