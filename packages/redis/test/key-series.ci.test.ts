@@ -1,5 +1,6 @@
 /** The gateway guesses the numbered keys of a lone script's next run, and a wrong guess changes no reply. */
 import { afterEach, expect, it, vi } from 'vitest';
+import { BatchThread } from '../src/execution/threads/batch-thread.ts';
 import { ScriptRecords } from '../src/execution/threads/script-records.ts';
 import { Reader } from '../src/execution/transaction/reader.ts';
 import { startSingleLeader } from './support/single-leader.ts';
@@ -37,6 +38,18 @@ it.each([
 it('a script on the event loop stops for no job', async () => {
   // The first run is in the thread.
   expect((await takeJobs(['5', '4', '3', '2'])).stops).toEqual(['5']);
+});
+
+it('a script that keeps publishing to a channel stays on the event loop, and counts a new subscriber', async () => {
+  const { cluster, time, leader } = startSingleLeader(1);
+  const redis = cluster.redisAt(leader);
+  const sha = await time.until(redis.script('LOAD', "return redis.call('publish', KEYS[1], 'news')"));
+  const publish = () => time.until(redis.evalsha(sha, 1, 'delayed'));
+  for (let run = 0; run < 4; run += 1) expect(await publish()).toBe(0);
+  await time.until(cluster.redisAt(leader).subscribe('delayed'));
+  const inThread = vi.spyOn(BatchThread.prototype, 'run');
+  for (let run = 0; run < 4; run += 1) expect(await publish()).toBe(1);
+  expect(inThread).not.toHaveBeenCalled();
 });
 
 it('a guessed key may be absent', async () => {

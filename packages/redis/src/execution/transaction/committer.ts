@@ -104,7 +104,7 @@ export class Committer {
     const onCommitted = (committed: Committed): void => {
       this.#onWritten(changes);
       lock.onCommitted(changes);
-      store.keySeries.learn(steps, done.used, values);
+      store.keySeries.learn(steps, done, values);
       if (!reader.usesResidents) return;
       const keys = reader.keys.filter((key) => !expectedAbsent.has(key));
       residents.keep(store, values, keys, changes, committed);
