@@ -3,8 +3,8 @@
  * takes too long or crashes it. The thread blocks while a read is made for it. A batch that has waited long ends as
  * `unread` if others need the thread.
  *
- * State: the thread, which starts on first use, and the batches that wait. Invariants: a thread that was stopped gets no
- * further batch; a thread changes its owner only while it is idle.
+ * State: the thread, which starts on first use, and the batches that wait. Invariants: a thread that was stopped gets
+ * no further batch; a thread changes its owner only while it is idle.
  */
 import type { Worker } from 'node:worker_threads';
 import { Gate } from '@kvorum/client/internal';

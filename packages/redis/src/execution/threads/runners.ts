@@ -44,7 +44,7 @@ export class Runners {
         : new ScriptRunner(this.#scriptThread, { luaProgram, turns, pageCache: this.#pageCache });
   }
 
-  /** Shares the lender's thread for slow batches. That for scripts is not shared, because Lua's memory never shrinks. */
+  /** Shares the lender's thread for slow batches. Scripts get their own, because Lua's memory never shrinks. */
   borrowFrom(lender: Runners): void {
     this.#slowBatchThread.borrowFrom(lender.#slowBatchThread);
   }
