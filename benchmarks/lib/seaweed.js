@@ -4,14 +4,19 @@ import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { AwsClient } from 'aws4fetch';
 import { until } from './load.js';
-import { freePorts, HOST, startServers } from './processes.js';
+import { freePorts, HOST, MIB, startServers } from './processes.js';
 
 const BUCKET = 'backups';
 const PORT_FLAGS = ['s3', 'master', 'volume', 'filer'].flatMap((service) => [
   `${service}.port`,
   `${service}.port.grpc`,
 ]);
-const PROBE_MS_MAX = 10_000;
+/**
+ * A new server accepts a tiny object at once, but holds its first large one for about 15 s. The probe is large, so that
+ * no measurement includes that wait.
+ */
+const PROBE_BYTES = 24 * MIB;
+const PROBE_MS_MAX = 60_000;
 
 export function hasSeaweed() {
   return (process.env.PATH ?? '').split(path.delimiter).some((folder) => existsSync(path.join(folder, 'weed')));
@@ -57,7 +62,7 @@ export async function startSeaweed() {
     aws.fetch(`${endpoint}/${target}`, { method: 'PUT', body, signal: AbortSignal.timeout(PROBE_MS_MAX) });
   await until('weed', async () => {
     await put(BUCKET);
-    return (await put(`${BUCKET}/probe`, 'probe')).ok;
+    return (await put(`${BUCKET}/probe`, Buffer.alloc(PROBE_BYTES))).ok;
   });
   const env = { AWS_ENDPOINT_URL: endpoint, AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey };
   return { url: `s3://${BUCKET}`, env, stop };
