@@ -68,11 +68,23 @@ export function casCommand(
   for (const name of ['expected', 'expectedVersion'])
     if (![undefined, (named as Fields)[name]].includes((options as Fields | undefined)?.[name]))
       throw badRequest(`cas() got another "${name}" in its options; give the condition only as its second argument`);
-  const common = { key: keyScope.key(key), next: valueBytes(next, 'the next value') };
-  if (byVersion) return { type: 'cas-version', ...common, expectedVersion: checkVersion(named.expectedVersion) };
+  const storedKey = keyScope.key(key);
+  const nextBytes = valueBytes(next, 'the next value');
+  if (byVersion)
+    return {
+      type: 'cas-version',
+      key: storedKey,
+      next: nextBytes,
+      expectedVersion: checkVersion(named.expectedVersion),
+    };
   const { expected } = named as { expected: Bytes | undefined | null };
   const absent = expected === undefined || expected === null;
-  return { type: 'cas', ...common, expected: absent ? undefined : valueBytes(expected, 'the expected value') };
+  return {
+    type: 'cas',
+    key: storedKey,
+    next: nextBytes,
+    expected: absent ? undefined : valueBytes(expected, 'the expected value'),
+  };
 }
 
 /** Whether the write has no expiry, guard or idempotency key, and so can be sent as a basic command. */
