@@ -6,15 +6,23 @@ import { fromBase64 } from './entry.ts';
 
 /** Whether the text is base64 with padding, as etcd and Consul write it. */
 export function isPaddedBase64(text: string): boolean {
-  return text.length % 4 === 0 && fromBase64(text) !== undefined;
+  return fromPaddedBase64(text) !== undefined;
+}
+
+function fromPaddedBase64(text: string): Buffer | undefined {
+  return text.length % 4 === 0 ? fromBase64(text) : undefined;
 }
 
 /**
  * Whether base64 decodes to text, which few words do by chance. Numbers of four digits often do, so they do not count.
  */
 export function isEncodedText(text: string): boolean {
-  const bytes = text.length % 4 === 0 && /^[\d+/]*[a-z]/i.test(text) ? fromBase64(text) : undefined;
-  return bytes !== undefined && isUtf8(bytes) && !/[^\P{Cc}\t\r\n]/u.test(bytes.toString());
+  const bytes = fromPaddedBase64(text);
+  return bytes !== undefined && decodesToText(text, bytes);
+}
+
+function decodesToText(base64: string, bytes: Buffer): boolean {
+  return /^[\d+/]*[a-z]/i.test(base64) && isUtf8(bytes) && !/[^\P{Cc}\t\r\n]/u.test(bytes.toString());
 }
 
 /** Whether the text looks like a word or a number, such as "true" or "8080", which is valid base64 by chance. */
@@ -43,9 +51,13 @@ export class Base64Evidence {
   add(text: string): void {
     if (text === '') return;
     this.#count += 1;
-    if (isPaddedBase64(text)) this.example ??= text;
-    else this.isAllValid = false;
-    if (!isEncodedText(text)) return;
+    const bytes = fromPaddedBase64(text);
+    if (bytes === undefined) {
+      this.isAllValid = false;
+      return;
+    }
+    this.example ??= text;
+    if (!decodesToText(text, bytes)) return;
     this.#encodedTexts += 1;
     this.hasPaddedText ||= text.endsWith('=');
   }

@@ -14,7 +14,7 @@ const BACKUP_SIGNATURE = /^.{10}kvorum backup/s;
  * A value may contain a NUL, but no line begins with one. This rule finds UTF-16 that was appended to UTF-8, or whose
  * first line seems to end early because a character such as U+4E0A has the byte of a line ending.
  */
-const NUL_AT_LINE_START = /(?<=[\r\n])\0/;
+const NUL_AT_LINE_START = /[\r\n]\0/;
 
 /** Drops a byte order mark. Throws a BadInput. */
 export async function* decodeText(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void, undefined> {
@@ -27,7 +27,7 @@ export async function* decodeText(chunks: AsyncIterable<Uint8Array>): AsyncGener
     const joined = last + text;
     const lineAt = (at: number): number => line + countLineEnds(joined.slice(0, at)) - countLineEnds(last);
     const nul = joined.search(NUL_AT_LINE_START);
-    if (nul !== -1) throw new BadInput(lineAt(nul), `the text ${NUL_PROBLEM}`);
+    if (nul !== -1) throw new BadInput(lineAt(nul + 1), `the text ${NUL_PROBLEM}`);
     if (last === '' && isBigEndianTable(text)) throw new UnsupportedEncoding(NUL_PROBLEM);
     const malformed = malformedAt(text);
     if (malformed !== -1) throw new BadInput(lineAt(last.length + malformed), malformedProblem(decoder.encoding, text));

@@ -110,18 +110,29 @@ export class EntrySpool {
   /** All entries in input order, a block at a time. */
   async *read(signal: AbortSignal): AsyncGenerator<SpooledEntry[], void, undefined> {
     let position = 0;
+    for await (const block of this.#blocks(signal)) {
+      yield entriesOf(block, position);
+      position += block.length;
+    }
+  }
+
+  /** Visits all keys in input order, without allocating anything for them. */
+  async forEachKey(signal: AbortSignal, visit: (block: Buffer, start: number, end: number) => void): Promise<void> {
+    for await (const block of this.#blocks(signal))
+      for (let at = 0; at < block.length; at += sizeAt(block, at)) visit(block, at + HEAD_BYTES, keyEndAt(block, at));
+  }
+
+  async *#blocks(signal: AbortSignal): AsyncGenerator<Buffer, void, undefined> {
+    let position = 0;
     for (const length of this.#storedLengths) {
       const block = Buffer.allocUnsafe(length);
       for (let filled = 0; filled < length;)
         filled += (await (this.#file as FileHandle).read(block, filled, length - filled, position + filled)).bytesRead;
       signal.throwIfAborted();
-      yield entriesOf(block, position);
+      yield block;
       position += length;
     }
-    for (const block of this.#unstored) {
-      yield entriesOf(block, position);
-      position += block.length;
-    }
+    yield* this.#unstored;
   }
 
   entryAt(position: number): SpooledEntry {
@@ -169,10 +180,14 @@ function sizeAt(block: Buffer, at: number): number {
   return HEAD_BYTES + block.readUInt16LE(at) + block.readUInt32LE(at + 2);
 }
 
+function keyEndAt(block: Buffer, at: number): number {
+  return at + HEAD_BYTES + block.readUInt16LE(at);
+}
+
 function entriesOf(block: Buffer, blockPosition: number): SpooledEntry[] {
   const entries: SpooledEntry[] = [];
   for (let at = 0; at < block.length;) {
-    const keyEnd = at + HEAD_BYTES + block.readUInt16LE(at);
+    const keyEnd = keyEndAt(block, at);
     const end = at + sizeAt(block, at);
     entries.push({
       position: blockPosition + at,

@@ -28,18 +28,16 @@ export async function findDuplicates(
   const hashes = new Float64Array(Math.min(spool.count, 2 * keysPerPass));
   for (let pass = 0; pass < passes; pass += 1) {
     let count = 0;
-    for await (const entries of spool.read(signal)) {
-      for (const { key } of entries) {
-        const hash = hashOf(key, seed);
-        if (count < hashes.length && hash % passes === pass) hashes[count++] = hash;
-      }
-    }
+    await spool.forEachKey(signal, (block, start, end) => {
+      const hash = hashOf(seed, block, start, end);
+      if (count < hashes.length && hash % passes === pass) hashes[count++] = hash;
+    });
     const sorted = hashes.subarray(0, count).sort();
     const suspects = new Set<number>();
     for (let at = 1; at < count && suspects.size < SUSPECTS_PER_PASS; at += 1)
       if (sorted[at] === sorted[at - 1]) suspects.add(sorted[at] as number);
     const found =
-      suspects.size === 0 ? [] : await confirm(spool, (key) => suspects.has(hashOf(key, seed)), most, signal);
+      suspects.size === 0 ? [] : await confirm(spool, (key) => suspects.has(hashOf(seed, key)), most, signal);
     if (found.length > 0) return found;
   }
   return [];
@@ -67,12 +65,12 @@ async function confirm(
 }
 
 /** 52 bits, from two multiplicative hashes. */
-function hashOf(key: Uint8Array, seed: number): number {
+function hashOf(seed: number, bytes: Uint8Array, start = 0, end = bytes.length): number {
   let [high, low] = [seed, ~seed];
-  for (let at = 0; at < key.length; at += 1) {
-    high = Math.imul(high ^ (key[at] as number), 0x9e3779b1);
+  for (let at = start; at < end; at += 1) {
+    high = Math.imul(high ^ (bytes[at] as number), 0x9e3779b1);
     high ^= high >>> 15;
-    low = Math.imul(low ^ (key[at] as number), 0x85ebca6b);
+    low = Math.imul(low ^ (bytes[at] as number), 0x85ebca6b);
     low ^= low >>> 13;
   }
   return (high >>> 12) * 2 ** 32 + (low >>> 0);

@@ -90,6 +90,7 @@ export function listingReader(listing: Listing, onRecord: OnRecord): RecordReade
       } else if (isOfRecords(path[0], line)) records.closed(path, isArray, line);
       else if (path[0] === 'folders' && path.length === 2) folders += 1;
     },
+    takeElement: (path, source, line) => path[0] === recordsName && records.takeElement(path, source, line),
   };
   return readerOf(visitor, () => [
     ...((announced > 0 ? anyHasMore && announced > keys : lastHasMore) ? [listing.incomplete] : []),
@@ -154,9 +155,13 @@ function memberOf(source: string): string | null {
 }
 
 const MEMBERS_MAX = 1000;
+/** A record of this length cannot have too many members. */
+const SHORT_RECORD_LENGTH = 4 * MEMBERS_MAX;
+/** Matches the numbers that `JSON.parse` may turn into integers with other digits, such as 1e3. */
+const RESPELLED_NUMBER = /:\s*(?:-0|-?\d+[.eE])/;
 
 /** Collects the objects whose members are at `depth`. */
-function recordVisitor(depth: number, onRecord: OnRecord): Visitor {
+function recordVisitor(depth: number, onRecord: OnRecord): Required<Visitor> {
   const members = new Map<string, string | null>();
   let length = 0;
   const notRecord = (line: number): BadInput => new BadInput(line, 'expected an object with "key" and "value"');
@@ -178,6 +183,12 @@ function recordVisitor(depth: number, onRecord: OnRecord): Visitor {
       onRecord(Object.fromEntries(members), line);
       members.clear();
       length = 0;
+    },
+    takeElement(_path, source, line) {
+      if (source.length > SHORT_RECORD_LENGTH || RESPELLED_NUMBER.test(source)) return false;
+      const plain = plainMembers(source);
+      if (plain !== undefined) onRecord(plain, line);
+      return plain !== undefined;
     },
   };
 }

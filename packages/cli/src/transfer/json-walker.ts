@@ -21,9 +21,16 @@ export interface Visitor {
   value(path: Path, source: string, line: number): void;
   /** A container above that depth has ended. It began on `line`. */
   closed(path: Path, isArray: boolean, line: number): void;
+  /**
+   * Offers unchecked text that may be a whole array element whose members are at that depth. Returns true if the text
+   * is one valid object and the visitor has read it. The walker then skips it, which is several times faster.
+   */
+  takeElement?(path: Path, source: string, line: number): boolean;
 }
 
 const NESTING_MAX = 1000;
+/** The usual end of an object in an array. */
+const ELEMENT_END = Buffer.from('},');
 
 type Expected = 'a value' | 'a name in double quotes' | '":"' | '","';
 
@@ -44,16 +51,18 @@ export class JsonWalker {
   #captured: number | undefined;
   #counted = 0;
   #line = 1;
+  /** The size of the elements that the visitor has taken. The tokenizer's offsets lack them. */
+  #skippedBytes = 0;
   /** Spares the counting of lines in a document that has only one. */
   #hasLineEnds = false;
 
   constructor(visitor: Visitor) {
     this.#visitor = visitor;
-    this.#tokenizer.onToken = ({ token, offset }) => this.#onToken(token, offset);
+    this.#tokenizer.onToken = ({ token, offset }) => this.#onToken(token, offset + this.#skippedBytes);
     this.#tokenizer.onError = (error) => {
       if (error instanceof BadInput) throw error;
       const position = /absolute position "(\d+)"/.exec(error.message)?.[1];
-      throw position === undefined ? this.#truncated() : this.#unexpected(Number(position), '');
+      throw position === undefined ? this.#truncated() : this.#unexpected(Number(position) + this.#skippedBytes, '');
     };
   }
 
@@ -72,12 +81,31 @@ export class JsonWalker {
     this.#bytes = Buffer.concat([kept, Buffer.from(text)]);
     this.#base = keepFrom;
     this.#hasLineEnds ||= /[\r\n]/.test(text);
-    this.#tokenizer.write(this.#bytes.subarray(kept.length));
+    for (let start = kept.length; start < this.#bytes.length;) {
+      const found = this.#bytes.indexOf(ELEMENT_END, start);
+      const end = found === -1 ? this.#bytes.length : found + ELEMENT_END.length;
+      const isSkipped = found !== -1 && this.#skipElement(this.#base + start, this.#base + end);
+      if (!isSkipped) this.#tokenizer.write(this.#bytes.subarray(start, end));
+      start = end;
+    }
   }
 
   end(): void {
     this.#tokenizer.end();
     if (!this.isBetweenDocuments) throw this.#truncated();
+  }
+
+  /** Offers the visitor a piece that ends with a comma, if it directly follows the comma of an array. */
+  #skipElement(start: number, end: number): boolean {
+    const followsComma = this.#latest === start - 1 && this.#expected === 'a value' && !this.#mayClose;
+    if (!followsComma || this.#open.length !== this.#visitor.depth - 1 || !this.#open.at(-1)?.isArray) return false;
+    const comma = end - 1;
+    const text = this.#slice(start, comma);
+    const indent = text.search(/[^ \t\r\n]/);
+    if (!this.#visitor.takeElement?.(this.#path, text.slice(indent), this.#lineAt(start + indent))) return false;
+    this.#skippedBytes += end - start;
+    this.#latest = comma;
+    return true;
   }
 
   #onToken(token: TokenType, offset: number): void {

@@ -107,6 +107,45 @@ describe('properties', () => {
     await fc.assert(property, { ...RUNS, numRuns: runsOf(1500) });
   });
 
+  // Only a record that lies within one chunk can bypass the tokenizer.
+  test('the records of an array give the same entries and faults, whole or byte by byte', async () => {
+    const member = fc.constantFrom(
+      ...[
+        '"ttlMs":5000',
+        '"ttlMs":5e3',
+        '"ttlMs":5000.00',
+        '"key":"other"',
+        '"value":1.0',
+        '"value":"é},{"',
+        '"value":null',
+      ],
+      ...[
+        '"__proto__":"x"',
+        '"a":{"key":"b","value":"c"},"d":1',
+        '"a":[{},{"key":"b","value":"c"},1]',
+        '"a":?',
+        '"a" 1',
+      ],
+    );
+    const record = fc
+      .option(member, { freq: 2 })
+      .map((more) => `{"key":"a2V5","value":"dg=="${more ? `,${more}` : ''}}`);
+    const gap = fc.constantFrom(',', ', ', ',\n', ',\r\n\t', ',\r', '\n,');
+    const container = fc.constantFrom(['[', ']'], ['{"header":{"revision":1},"kvs":[', ']}'], ['[', '']);
+    const items = fc.array(fc.tuple(record, gap), { minLength: 2, maxLength: 5 });
+    // The quoted text of a syntax error ends with the chunk.
+    const faultOf = (error) => error.message.replace(/(?<=invalid JSON) at .*/, '');
+    await fc.assert(
+      fc.asyncProperty(container, items, async ([before, after], list) => {
+        // The first KiB always arrives as one chunk.
+        const text = before.padEnd(1024) + list.flat().slice(0, -1).join('') + after;
+        const read = (size) => parse(text, before === '[' ? { format: 'json' } : {}, size).catch(faultOf);
+        expect(await read(text.length * 2)).toEqual(await read(1));
+      }),
+      RUNS,
+    );
+  });
+
   test('duplicates are found in any number of passes', async () => {
     const property = fc.asyncProperty(fc.array(fc.nat(3000), { size: 'large', maxLength: 120 }), async (keys) => {
       const spool = new EntrySpool(new Uint8Array());

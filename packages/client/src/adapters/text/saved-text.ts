@@ -19,7 +19,7 @@ const MALFORMED = /\p{Surrogate}/gu;
 const MARK_BYTES_MAX = 4;
 const UTF32_MARKS = ['fffe0000', '0000feff'];
 /** The end of the first line that is not empty, and the next character: the NUL of a line ending in UTF-16LE. */
-const FIRST_LINE_END = /(?<=[^\r\n][\r\n].)/s;
+const FIRST_LINE_END = /[^\r\n][\r\n]./s;
 
 export class SavedTextDecoder {
   #start: Uint8Array = new Uint8Array(0);
@@ -55,7 +55,8 @@ export class SavedTextDecoder {
   #checkFirstLine(text: string): void {
     if (this.#firstLineTail === undefined) return;
     const seen = this.#firstLineTail + text;
-    const end = FIRST_LINE_END.exec(seen)?.index;
+    const match = FIRST_LINE_END.exec(seen);
+    const end = match === null ? undefined : match.index + match[0].length;
     if (seen.slice(0, end).includes('\0')) throw new UnsupportedEncoding(NUL_PROBLEM);
     this.#firstLineTail = end === undefined ? seen.slice(-2) : undefined;
   }
@@ -81,7 +82,10 @@ function decodeMarkingFaults(
   isLast: boolean,
 ): string {
   const options = { stream: !isLast };
-  const copiedBytes = bytes.map((byte) => (byte === 0xbd || byte === 0xfd ? byte - 1 : byte));
+  const copiedBytes = Buffer.from(bytes);
+  for (const byte of [0xbd, 0xfd])
+    for (let at = copiedBytes.indexOf(byte); at !== -1; at = copiedBytes.indexOf(byte, at + 1))
+      copiedBytes[at] = byte - 1;
   const copy = copyDecoder.decode(copiedBytes, options);
   const text = decoder.decode(bytes, options);
   return text.replaceAll('\ufffd', (found, at: number) => (copy[at] === found ? '\ud800' : found));
