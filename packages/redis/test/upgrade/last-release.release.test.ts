@@ -1,16 +1,18 @@
 /**
- * A BullMQ queue with a worker at each node, and a load of the library, through an upgrade from the last release and a
- * change to a single leader. The cluster also has quotas and a consumer group.
+ * A BullMQ queue with a worker at each node, and a load of the library, through an upgrade from the last release, a
+ * change to a single leader and a split. The cluster also has quotas, a consumer group and an indexed bucket.
  */
 import type { Client } from '@kvorum/client';
 import { Queue, Worker } from 'bullmq';
 import { expect, it } from 'vitest';
 import { planRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
+import { completeOr } from '@kvorum/test-support/sample';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { Load, loadClient, sharedKeys } from '@kvorum/test-support/servers/load';
 import { HOST } from '@kvorum/test-support/servers/platform';
 import { outputOf, Release } from '@kvorum/test-support/servers/release';
+import { startBucketLoad } from './bucket-load.ts';
 import { OUTAGE, startGroupLoad } from './group-load.ts';
 
 const BACKLOG = 300;
@@ -19,29 +21,33 @@ const QUEUE_PREFIX = 'bull:';
 const QUEUE_BYTES_MAX = 2 ** 28;
 const eventually = (value) => expect.poll(value, { timeout: 2 * WAIT_MS_MAX });
 
-/** Sets a roomy quota on the queue, and fills another. The returned function checks that both still hold. */
+/** Sets a roomy quota on the queue, and fills another. */
 async function setQuotas(client: Client) {
   await client.cluster.setQuota(QUEUE_PREFIX, { bytes: QUEUE_BYTES_MAX });
   for (const key of ['full/a', 'full/b']) await client.put(key, 'v');
   await client.cluster.setQuota('full/', { keys: 2 });
-  return async () => {
-    await expect(client.put('full/c', 'v')).rejects.toThrow('quota exceeded');
-    await eventually(() => client.cluster.quotas()).toMatchObject([
-      { prefix: QUEUE_PREFIX, bytesMax: QUEUE_BYTES_MAX, keys: expect.toSatisfy((keys) => keys > BACKLOG) },
-      { prefix: 'full/', keysMax: 2, keys: 2 },
-    ]);
-  };
 }
 
-it('an upgrade from 0.7 keeps a queue running, and loses no job, entry or quota', async () => {
+async function expectQuotas(client: Client) {
+  await expect(client.put('full/c', 'v')).rejects.toThrow('quota exceeded');
+  await eventually(() => client.cluster.quotas()).toMatchObject([
+    { prefix: QUEUE_PREFIX, bytesMax: QUEUE_BYTES_MAX, keys: expect.toSatisfy((keys) => keys > BACKLOG) },
+    { prefix: 'full/', keysMax: 2, keys: 2 },
+  ]);
+}
+
+it('an upgrade from 0.7 and a split keep a queue running, and lose no job, entry, record or quota', async () => {
   const bench = testBench();
   const last = await Release.of('0.7');
-  const { cluster, ports, start } = await planRedisCluster(bench, 3);
+  const { cluster, ports, start } = await planRedisCluster(bench, 3, { partitions: completeOr(12, 4) });
   ports.forEach((port, place) => cluster.start(place, { program: last.server, flags: ['--redis-port', `${port}`] }));
   await cluster.healthy();
   const load = new Load(bench, [loadClient(await cluster.connect({}, last))], { keyOf: sharedKeys(25), pauseMs: 20 });
-  const client = await cluster.connect({}, last);
-  const expectQuotas = await setQuotas(client);
+  const patient = { timeoutMs: WAIT_MS_MAX };
+  const [oldClient, newClient] = [await cluster.connect(patient, last), await cluster.connect(patient)];
+  let client = oldClient;
+  await setQuotas(client);
+  const bucket = startBucketLoad(bench, { old: oldClient, new: newClient });
   const group = await startGroupLoad(bench, ports);
 
   const [added, ran] = [new Set(), new Set()];
@@ -78,7 +84,8 @@ it('an upgrade from 0.7 keeps a queue running, and loses no job, entry or quota'
       await step();
       await eventually(() => ran.size).toBeGreaterThan(ran.size + JOBS_PER_STEP);
       await group.progress();
-      await expectQuotas();
+      await bucket.progress();
+      await expectQuotas(client);
     };
     await Promise.all([produce(), append(), run().finally(() => (isDone = true))]);
   };
@@ -96,6 +103,16 @@ it('an upgrade from 0.7 keeps a queue running, and loses no job, entry or quota'
     await eventually(async () => (await cluster.server(0).status()).groups.every(({ leading }) => leading)).toBe(true);
   });
   await load.check(cluster.client());
+
+  // A split refuses the clients of the last release.
+  client = newClient;
+  await bucket.moveTo(newClient);
+  const partitions = 2 * (client.layout!.groups.length - 1);
+  await during(async () => {
+    const split = cluster.node(0).kvorum('cluster', 'set', 'partitions', `${partitions}`, '--yes');
+    expect(await outputOf(split)).toContain(`OK the cluster has ${partitions} partitions`);
+  });
+  await bucket.check(await cluster.connect(patient));
   await group.check();
 
   await queue.promoteJobs();
