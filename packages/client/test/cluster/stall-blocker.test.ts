@@ -1,6 +1,6 @@
 import type { Layout, Move } from '@kvorum/common';
 import { expect, it } from 'vitest';
-import { describeProgress } from '../../src/cluster/changes/change-progress.ts';
+import { describeProgress } from '../../src/cluster/status/change-progress.ts';
 import type { NodeStatus } from '../../src/index.ts';
 import { parseNodeStatus } from '../../src/cluster/status/node-status.ts';
 import { layoutOf } from './scripted-cluster.ts';

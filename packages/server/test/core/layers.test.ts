@@ -109,7 +109,7 @@ const LAYERS = {
     'transport',
     'embedded',
   ],
-  'redis/src': ['resp', 'data', 'commands', 'services', 'import', 'execution', 'session'],
+  'redis/src': ['resp', 'data', 'commands', 'services', 'import', 'preview', 'execution', 'session'],
   'redis/src/services': ['cluster', 'page-collection', 'pubsub', 'sentinel.ts', 'services.ts'],
 };
 

@@ -9,7 +9,7 @@ import { leaderOrder } from '@kvorum/common/internal';
 import { AGAIN } from '../../core/steps/retry.ts';
 import { retryAsync } from '../../calls/boundary/bridge.ts';
 import { hasNode } from './change-plan.ts';
-import { describeProgress, isChanging } from './change-progress.ts';
+import { describeProgress, isChanging } from '../status/change-progress.ts';
 import type { ChangeOptions } from '../cluster.ts';
 import type { ClusterContext, Survey } from '../status/survey.ts';
 import { survey } from '../status/survey.ts';

@@ -10,7 +10,7 @@ import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../../calls/opt
 import { awaitChange } from './await-change.ts';
 import { canStop } from './can-stop.ts';
 import { describePlan, hasNode, majorityHostsOf } from './change-plan.ts';
-import { describeProgress, quorumBlocker } from './change-progress.ts';
+import { describeProgress, quorumBlocker } from '../status/change-progress.ts';
 import type { ChangePlan, ClusterChanges, ClusterOptions, RecoveryPlan } from '../cluster.ts';
 import { fencingIntactGroups } from './recovery-fence.ts';
 import { learnersOf, planRecovery, recoveryChange } from '../status/recovery-plan.ts';

@@ -6,7 +6,7 @@
  */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { OutsiderStatus, QuotaStatus } from '@kvorum/common/internal';
-import { describeProgress } from '../changes/change-progress.ts';
+import { describeProgress } from './change-progress.ts';
 import type { ChangeProgress } from '../cluster.ts';
 import { blockedChangeText, recoveredGroups } from './change-view.ts';
 import { diskWarnings } from './disk-warnings.ts';

@@ -7,7 +7,7 @@ import { newcomersOf } from '@kvorum/common/internal';
 import type { ChangeProgress, MoveProgress } from '../cluster.ts';
 import { describeSplit, splitBlocker } from './split-progress.ts';
 import { stallBlocker } from './stall-blocker.ts';
-import type { Survey } from '../status/survey.ts';
+import type { Survey } from './node-answer.ts';
 
 /** A cancelled change has no goal, but its moves still have to end. */
 export function isChanging({ goal, groups }: Layout): boolean {

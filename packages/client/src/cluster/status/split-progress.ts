@@ -5,7 +5,7 @@ import type { GroupId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import { dataGroups, isSplitting, plannedCountsOf, splitsOf } from '@kvorum/common/internal';
 import type { SplitProgress } from '../cluster.ts';
-import type { Survey } from '../status/survey.ts';
+import type { Survey } from './node-answer.ts';
 import { STALLED_MS } from './stall-blocker.ts';
 
 export function describeSplit(survey: Survey): SplitProgress | undefined {

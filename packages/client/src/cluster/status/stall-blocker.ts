@@ -7,8 +7,8 @@
 import type { GroupId, GroupLayout, NodeId } from '@kvorum/common';
 import { hostsOf, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { newcomersOf, nodeNames } from '@kvorum/common/internal';
-import type { GroupStatus } from '../status/node-status.ts';
-import type { Survey } from '../status/survey.ts';
+import type { GroupStatus } from './node-status.ts';
+import type { Survey } from './node-answer.ts';
 
 export const STALLED_MS = 5000;
 const CANCEL = 'or cancel the change';
