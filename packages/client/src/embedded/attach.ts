@@ -40,7 +40,9 @@ export async function attach(directory: Directory, redis: boolean): Promise<Hold
 
 /** Resolves with undefined if another client has started the server. */
 async function startOrJoin(directory: Directory, redis: boolean): Promise<Hold | KvorumError | undefined> {
-  const starts = ((globalThis as { [STARTS]?: Starts })[STARTS] ??= new Map()) as Starts;
+  const shared = globalThis as { [STARTS]?: Starts };
+  shared[STARTS] ??= new Map();
+  const starts = shared[STARTS];
   const key = JSON.stringify([directory.path, directory.user]);
   const inFlight = starts.get(key);
   if (inFlight !== undefined) {
