@@ -12,6 +12,18 @@ export const CHANGED_INTERFACES: readonly Difference[] = [
     ['cli/test/cluster-view.test.ts', 'health', '"groups", "nodes" and "status" show a node that does not answer'],
     ['cli/test/commands.test.ts', 'health', '--json > prints status, where, nodes and group as one object each'],
   ),
+  ...added(
+    'INFO has a section CPU, and more statistics.',
+    [
+      'redis/test/info.test.ts',
+      "expected 'Server Clients Memory",
+      ...['[]', '["default"]', '["memory","ALL"]', '["everything"]'].map(
+        (words) =>
+          `INFO with the arguments ${words} has the sections "Server Clients Memory Persistence Stats Replication Cluster Keyspace"`,
+      ),
+    ],
+    ['redis/test/info.test.ts', 'to deeply equal', 'the totals include a closed connection and its commands'],
+  ),
   ...removed(
     'UTF-16 needs a byte order mark.',
     [
