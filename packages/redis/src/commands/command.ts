@@ -42,6 +42,8 @@ export interface Command {
   readonly reduce?: (args: Arguments) => string[] | undefined;
   /** Checks everything before it changes anything. */
   readonly run: (draft: Draft, args: Arguments) => Reply;
+  /** Has the effects and errors of `run`, but skips the reads that only the reply needs. */
+  readonly runWithoutReply?: (draft: Draft, args: Arguments) => null;
 }
 
 export type Commands = Readonly<Record<string, Command>>;

@@ -22,8 +22,17 @@ export const keylessCommands: Commands = {
 export const publishCommands: Commands = { publish: publishing('channel'), spublish: publishing('shard') };
 
 function publishing(kind: ChannelKind): Command {
+  const runWithoutReply = (draft: Draft, [channel, message]: Arguments): null => {
+    draft.publish(kind, channel, message);
+    return null;
+  };
+  const run = (draft: Draft, args: Arguments): Reply => {
+    runWithoutReply(draft, args);
+    return draft.countReceivers(kind, args[0]);
+  };
   return {
-    ...writing(3, (draft, [channel, message]) => draft.publish(kind, channel, message), noKeys),
+    ...writing(3, run, noKeys),
+    runWithoutReply,
     queries: ([channel]) => (channel.length > NAME_BYTES_MAX ? [] : [receiversQuery(kind, channel)]),
   };
 }

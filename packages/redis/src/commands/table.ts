@@ -59,10 +59,11 @@ export function usesDatabase(name: string): boolean {
   return !Object.hasOwn(keylessCommands, name) && !Object.hasOwn(publishCommands, name);
 }
 
-export function runCommand(draft: Draft, command: Command, args: Arguments): Reply {
+export function runCommand(draft: Draft, command: Command, args: Arguments, isReplyDropped = false): Reply {
   const keys = command.keys(args).map((name) => draft.keyOf(name));
   if (keys.length > 1 && command.isBlind?.(args) !== true) draft.prefetch(keys);
-  const reply = command.run(draft, args);
+  const run = (isReplyDropped ? command.runWithoutReply : undefined) ?? command.run;
+  const reply = run(draft, args);
   if (command.writes) draft.consumerTest?.note(draft.step, names.get(command) as string, args, reply);
   return reply;
 }

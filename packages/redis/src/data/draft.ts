@@ -61,6 +61,8 @@ export class Draft {
   listed: readonly unknown[] = [];
   readonly host: DraftHost;
   readonly used = new Set<string>();
+  /** The queries for TTLs and for receivers that the commands have asked. */
+  readonly queries = new Set<string>();
   /** The index of the step that runs. */
   step = 0;
   /** The keys that have become a list or a sorted set, each with the first step that made it one. */
@@ -218,16 +220,18 @@ export class Draft {
     this.#changed.set(key, { isWritten: true, ttl: 'none' });
   }
 
-  /** Returns the number of subscribers. */
-  publish(kind: ChannelKind, channel: string, message: string): number {
+  publish(kind: ChannelKind, channel: string, message: string): void {
     checkChannel(channel);
     if (message.length > VALUE_BYTES_MAX)
       fail(`ERR a message has ${message.length} bytes, the limit is ${VALUE_BYTES_MAX}; store it, and publish its key`);
+    this.#writes.addMessage(kind, channel, message);
+  }
+
+  /** Returns the number of subscribers that a message would reach. The commit does not check it. */
+  countReceivers(kind: ChannelKind, channel: string): number {
     const query = receiversQuery(kind, channel);
     this.trace?.add(query);
-    const receivers = Number(this.#read(query)?.value);
-    this.#writes.addMessage(kind, channel, message);
-    return receivers;
+    return Number(this.#readQuery(query)?.value);
   }
 
   /** Returns the reply of a session command that only reads. The commit does not check it. */
@@ -315,6 +319,11 @@ export class Draft {
     return stored;
   }
 
+  #readQuery(query: string): Stored | undefined {
+    this.queries.add(query);
+    return this.#read(query);
+  }
+
   #stored(key: string): Stored | undefined {
     const stored = this.#read(key);
     this.used.add(key);
@@ -324,7 +333,7 @@ export class Draft {
 
   #storedExpiry(key: string): Omit<Stored, 'value' | 'version'> | undefined {
     const stored = this.#stored(key);
-    return stored?.expiresInMs === 'unread' ? this.#read(queryOf('ttl', key)) : stored;
+    return stored?.expiresInMs === 'unread' ? this.#readQuery(queryOf('ttl', key)) : stored;
   }
 
   #storedTtl(key: string): number {

@@ -58,11 +58,6 @@ export function eventKeyOf(nonce: string, channel: string, kind: ChannelKind = '
   return (kind === 'shard' ? SHARD_MESSAGES + padded.slice(1) : hiddenKinds.event + padded) + channel;
 }
 
-/** Returns the channel of a message's key; undefined for any other key, and for a shard channel. */
-export function channelOf(key: string): string | undefined {
-  return key.startsWith(hiddenKinds.event) ? key.slice(hiddenKinds.event.length + EVENT_NONCE_BYTES) : undefined;
-}
-
 /** What a draft can ask for besides a key. A query looks like a hidden key, and is never checked at the commit. */
 export type QueryKind = 'page' | 'chunk' | 'ttl' | 'keys' | 'receivers' | 'cursor' | 'kept' | 'command';
 

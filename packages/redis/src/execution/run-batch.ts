@@ -32,6 +32,8 @@ export interface Done {
   readonly type: 'done';
   readonly replies: string[];
   readonly used: string[];
+  /** See `Draft.queries`. */
+  readonly queries: string[];
   readonly changes: Change[];
   readonly cursors: ReadonlyMap<string, string>;
   /** See `Draft.filled`. */
@@ -144,6 +146,7 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
       mayUseSlack: draft.mayUseSlack(),
       changes: draft.changes(),
       used: [...draft.used],
+      queries: [...draft.queries],
       cursors,
       filled,
       groupReads,

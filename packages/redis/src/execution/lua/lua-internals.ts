@@ -24,8 +24,8 @@ import { uint32 } from './lua-values.ts';
 
 /** `lua_State` in lstate.h: its size, and the offsets of `l_G`, `ci` and `nCcalls`. */
 const STATE = { bytes: 120, global: 16, frame: 20, cCalls: 52 };
-/** `CallInfo` in lstate.h: its size, and the offsets of `base` and `func`. */
-const FRAME = { bytes: 24, base: 0, function: 4 };
+/** `CallInfo` in lstate.h: its size, and the offsets of `base`, `func` and `nresults`. */
+const FRAME = { bytes: 24, base: 0, function: 4, results: 16 };
 /** `TValue` in lobject.h: its size, and the offset of `tt`. It begins with a double or an address. */
 const VALUE = { bytes: 16, type: 8 };
 /** `TString` in lobject.h: the offsets of `hash` and `len`, and of the text, which follows the struct. */
@@ -156,6 +156,11 @@ export class LuaInternals {
   /** Returns the address after the last of those arguments. */
   argumentsEnd(thread: number): number {
     return this.heap.readUInt32LE(this.#callerFrame(thread) + FRAME.base);
+  }
+
+  /** Whether Lua will drop the results of the function that has called `host`, as it does for a call statement. */
+  areResultsDropped(thread: number): boolean {
+    return this.heap.readInt32LE(this.#callerFrame(thread) + FRAME.results) === 0;
   }
 
   nextValue(address: number): number {

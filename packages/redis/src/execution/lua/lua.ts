@@ -193,7 +193,7 @@ export class Lua {
       if (running.failure !== undefined) throw running.failure;
       host.charge?.(CALL_BYTES);
       const words = this.#wordsOf(thread);
-      const reply = callFromScript(running, words);
+      const reply = callFromScript(running, words, this.#internals.areResultsDropped(thread));
       const encoded = toLua(reply, running.protocol, charge);
       host.charge?.(replyBytes);
       return encoded;

@@ -35,7 +35,7 @@ const sessionCommands = new Map<string, Command>([
   ['pubsub', reading(-2, (draft, args) => draft.ask(['pubsub', ...args]), noKeys)],
 ]);
 
-export function callFromScript(caller: Caller, words: readonly string[]): Reply {
+export function callFromScript(caller: Caller, words: readonly string[], isReplyDropped: boolean): Reply {
   const name = words[0]?.toLowerCase() ?? fail('ERR Please specify at least one argument for this redis lib call');
   const command = name === 'scan' ? undefined : commandNamed(name);
   if (!hasArity(words, command?.arity ?? SCAN_ARITY))
@@ -47,7 +47,8 @@ export function callFromScript(caller: Caller, words: readonly string[]): Reply 
   if (name === 'select') caller.database = words[1] as string;
   if (caller.database !== undefined && usesDatabase(name) && !sessionCommands.has(name)) checkDatabase(caller.database);
   const { draft } = caller;
-  const reply = command === undefined ? scan(draft, words) : runCommand(draft, command, argumentsOf(words));
+  const reply =
+    command === undefined ? scan(draft, words) : runCommand(draft, command, argumentsOf(words), isReplyDropped);
   const items = typeof reply === 'object' && reply !== null && 'items' in reply ? reply.items : reply;
   if (Array.isArray(items) && items.length >= LISTED_MIN && LISTING_COMMANDS.test(name)) draft.listed = items;
   return reply;

@@ -1,8 +1,8 @@
 /**
  * Guesses the keys that a lone EVALSHA will compute, so that its thread need not stop to have them read. The scripts of
  * a job queue number their keys. If a script has found `job:7` and then `job:8`, its next run probably needs `job:9`.
- * If it has published to a channel twice in a row, its next run probably needs that channel's receivers, and with them
- * can stay on the event loop. Within a batch, read-ahead.ts makes such guesses.
+ * If it has asked for a key's TTL or a channel's receivers twice in a row, its next run probably needs them too, and
+ * with them can stay on the event loop. Within a batch, read-ahead.ts makes such guesses.
  *
  * State: for each script and its first key, what would follow the last committed run. Invariant: a guess is used once,
  * so a wrong one burdens only one attempt.
@@ -11,7 +11,7 @@ import { LRUCache } from 'lru-cache';
 import type { Request, Step } from '../../commands/request.ts';
 import { isRequest } from '../../commands/request.ts';
 import type { Reads } from '../../data/draft-host.ts';
-import { channelOf, isReadAhead, receiversQuery } from '../../data/names.ts';
+import { isReadAhead } from '../../data/names.ts';
 import { parseNumberedKey, raiseNumber } from '../numbered-keys.ts';
 import type { Done } from '../run-batch.ts';
 
@@ -19,7 +19,7 @@ const SERIES_MAX = 64;
 const KEYS_MAX = 8;
 
 interface Series {
-  /** The keys with the next numbers, and the queries for the receivers of the same channels. */
+  /** The keys with the next numbers, and the same queries. */
   readonly successors: string[];
   /** The successors of those reads that were successors themselves. */
   readonly guesses: string[];
@@ -34,8 +34,8 @@ export class KeySeries {
     return this.#seriesByName.get(nameOf(request))?.guesses.splice(0) ?? [];
   }
 
-  /** Learns from the keys that a committed run has used, and from its messages. */
-  learn(steps: readonly Step[], { used, changes }: Done, reads: Reads): void {
+  /** Learns from the keys that a committed run has used, and from its queries. */
+  learn(steps: readonly Step[], { used, queries }: Done, reads: Reads): void {
     const request = loneEvalShaIn(steps);
     if (request === undefined) return;
     const name = nameOf(request);
@@ -49,9 +49,7 @@ export class KeySeries {
       series.successors.push(successor);
       if (expected.includes(key)) series.guesses.push(successor);
     }
-    const channels = new Set(changes.slice(-KEYS_MAX).flatMap(({ key }) => channelOf(key) ?? []));
-    for (const channel of channels) {
-      const query = receiversQuery('channel', channel);
+    for (const query of queries.slice(-KEYS_MAX)) {
       series.successors.push(query);
       if (expected.includes(query)) series.guesses.push(query);
     }

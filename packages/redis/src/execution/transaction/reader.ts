@@ -109,8 +109,8 @@ export class Reader {
   async load(needs: readonly string[], guesses: readonly string[] = []): Promise<void> {
     this.#holdInAdvance(needs);
     const needed = this.#readInRounds(needs, (need) => this.#require(need));
-    // A script that asks for one TTL is likely to ask for more.
-    if (needs.some((need) => parseQuery(need)?.[0] === 'ttl')) {
+    // Most scripts ask for one TTL at most. A script that asks for a second one is likely to ask for more.
+    if (this.#hasSeparateTtl && needs.some((need) => parseQuery(need)?.[0] === 'ttl')) {
       const ttlQueries = this.#keysWithoutTtl.map((key) => queryOf('ttl', key));
       this.#keysWithoutTtl.length = 0;
       guesses = [...guesses, ...ttlQueries];
@@ -266,6 +266,7 @@ export class Reader {
     if (query !== undefined) {
       const [kind, argument] = query;
       if (kind === 'ttl') {
+        if (isGuess && !(await this.#lacksTtl(argument))) return;
         const { expiresInMs, unixMs } = await this.#readKey(argument, true);
         this.#hasSeparateTtl = true;
         this.hasReadTtls = true;
@@ -293,6 +294,15 @@ export class Reader {
     await this.#guess(headKey);
     const head = this.values.get(headKey)?.value ?? '';
     await this.#readInRounds(smallPagesOf(link, head), (page) => this.#guess(page));
+  }
+
+  /**
+   * Reads the key as a guess, and returns whether it exists without a known TTL. A TTL must be read after its value, so
+   * that the check of the value's version covers both.
+   */
+  async #lacksTtl(key: string): Promise<boolean> {
+    await (this.#guess(key) ?? this.#loading.get(key));
+    return this.values.get(key)?.expiresInMs === 'unread';
   }
 
   #readShortcuts(key: string): { direct: RecordRead | undefined; resident: Resident | undefined } {
