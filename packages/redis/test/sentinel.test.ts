@@ -244,6 +244,8 @@ it("keeps events and clients' messages apart on the same channel", async () => {
   world.kill(first);
   await pass(3);
   await time.until(named.redis.unsubscribe());
+  // The count of Sentinel clients reaches the other node in a message, which races with the next command.
+  await pass(0.01);
   expect(await publish('late')).toBe(1);
   await pass(1);
   const onChannel = (...texts: string[]) => texts.map((text) => `+switch-master ${text}`);
