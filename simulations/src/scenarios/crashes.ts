@@ -105,6 +105,8 @@ export const snapshotCatchUp: Scenario = {
   nodes: 3,
   partitions: 1,
   seconds: 10,
+  // A single partition retains twelve times this many entries. The default would take minutes to outgrow.
+  limits: () => ({ retainedEntriesMax: 340 }),
   run(run) {
     run.form();
     run.startLoad({ pauseMs: [0, 5] });
