@@ -13,11 +13,13 @@ export function licensesOf(chunks) {
   const folders = chunks
     .flatMap(({ moduleIds = [] }) => moduleIds)
     .flatMap((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id.replaceAll(path.sep, '/')) ?? []);
-  // Many packages have the same text, which appears once below all their names.
-  const namesByText = new Map();
-  for (const { name, text } of [...new Set(folders)].map(licenseOf))
-    namesByText.set(text, [...(namesByText.get(text) ?? []), name]);
-  const licenses = [...namesByText].map(([text, names]) => `${names.sort().join('\n')}\n\n${text}`).sort();
+  // Many packages have the same words, which appear once below all their names.
+  const byWords = new Map();
+  for (const { name, text } of [...new Set(folders)].sort().map(licenseOf)) {
+    const words = text.trim().replace(/\s+/g, ' ');
+    byWords.set(words, { text, names: [...(byWords.get(words)?.names ?? []), name] });
+  }
+  const licenses = Array.from(byWords.values(), ({ text, names }) => `${names.sort().join('\n')}\n\n${text}`).sort();
   return licenses.join(`\n${'-'.repeat(80)}\n\n`);
 }
 
