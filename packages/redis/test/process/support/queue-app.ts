@@ -38,7 +38,12 @@ export function startApp(
       const last = jobs('added').at(-1) ?? 0;
       const hasExited = () => children.some(({ exitCode }) => exitCode !== null);
       const hasRun = () => jobs('ran').some((number) => number > last + 10);
-      const fail = () => expect.fail(`${name} has stopped:\n${log.replace(/^added.*\n/gm, '').slice(-5000)}`);
+      const progress = () => `${jobs('added').length} added and ${jobs('ran').length} run`;
+      const before = progress();
+      const fail = () => {
+        const output = log.replace(/^added.*\n/gm, '').slice(-5000);
+        expect.fail(`${name} has run no new jobs, and went from ${before} to ${progress()}:\n${output}`);
+      };
       await expect
         .poll(() => hasRun() || hasExited(), { timeout: WAIT_MS_MAX })
         .toBe(true)

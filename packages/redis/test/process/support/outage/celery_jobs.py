@@ -23,9 +23,11 @@ if sys.argv[1] == "worker":
     app.worker_main(["worker", "--concurrency=1"])
 else:
     for number in itertools.count(1):
+        start = time.monotonic()
         try:
             job.delay(number)
             report(f"added {number}")
         except OperationalError as error:
             report(f"failed {number} {error}")
-        time.sleep(0.1)
+        # A job takes the worker three writes and the producer one, so a slow server would let the backlog grow.
+        time.sleep(0.1 + min(3 * (time.monotonic() - start), 2))
