@@ -30,9 +30,7 @@ function copyWithImports(module, types) {
   const folder = path.dirname(source);
   const resolve = (name) => (name.startsWith('.') ? path.join(folder, name) : fileURLToPath(import.meta.resolve(name)));
   const relative = (name) => `./${path.relative(folder, resolve(name)).replaceAll(path.sep, '/')}`;
-  const text = readFileSync(source, 'utf8')
-    .replace(/^\/\/# sourceMappingURL=.*/m, '')
-    .replace(/^(?: {4})+/gm, (indentation) => '\t'.repeat(indentation.length / 4));
+  const text = readFileSync(source, 'utf8').replace(/^\/\/# sourceMappingURL=.*/m, '');
   mkdirSync(path.dirname(target), { recursive: true });
   writeFileSync(target, text.replace(OWN_IMPORT, relative));
   for (const name of text.match(OWN_IMPORT) ?? []) copyWithImports(resolve(name), types);

@@ -1,6 +1,6 @@
 /**
  * Bundles the `kvorum` program into a few files, because finding and reading hundreds of modules takes longer than
- * running them. Each file gets a V8 code cache, which load-bundle.ts reads.
+ * running them. The files get V8 code caches, which load-bundle.ts reads.
  */
 import { cpSync, readdirSync } from 'node:fs';
 import path from 'node:path';
@@ -22,6 +22,8 @@ const GATEWAY_CHUNKS = [
   { name: 'client', test: /packages[\\/]client[\\/]dist[\\/](?!adapters[\\/]text[\\/])/ },
   { name: 'redis', test: /packages[\\/]redis[\\/]dist[\\/]/ },
 ];
+/** AWS's SDK, which only backups to S3 load. */
+const AWS_MODULE = /node_modules[\\/]@(?:aws|aws-crypto|aws-sdk|smithy)[\\/]/;
 
 /** Leaves out inquirer's editor prompt. The REPL does not use it, and its tables of character sets take 375 KB. */
 const WITHOUT_EDITOR_PROMPT = {
@@ -35,7 +37,7 @@ export async function bundleProgram(dir) {
     format: 'cjs',
     strict: true,
     entryFileNames: `${name}.cjs`,
-    chunkFileNames: `${name}-[name]-[hash].cjs`,
+    chunkFileNames: (chunk) => `${isOfAws(chunk) ? 'aws' : name}-[name]-[hash].cjs`,
     dynamicImportInCjs: false,
   });
   const { dashboard, ...otherPages } = PAGES;
@@ -67,10 +69,12 @@ export async function bundleProgram(dir) {
   return [...main, ...server];
 }
 
+const isOfAws = ({ moduleIds }) => moduleIds.length > 0 && moduleIds.every((id) => AWS_MODULE.test(id));
+
 /**
  * Writes the code caches of the program's scripts. A cache holds a file's top-level code and spares V8 the parsing.
  * Functions are compiled at their first call, because their bytecode would make the caches four times as large. Worker
- * threads take no cache.
+ * threads take no cache. AWS's SDK gets none, because its parsing is short beside a transfer to S3.
  */
 export function cacheProgram(dir) {
   const names = readdirSync(dir).filter((name) => /^(?:main|server)\b.*\.cjs$/.test(name));

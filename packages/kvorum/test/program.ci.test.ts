@@ -66,7 +66,8 @@ describe('the program "server" in a checkout', () => {
 
 test("V8 accepts the build's code cache", async () => {
   // A worker compiles the program of a thread, and the gateway its Lua engine, without load-bundle.ts.
-  const files = readdirSync(path('../bundle')).filter((name) => /(?<!-thread|-lua)\.cjs$/.test(name));
+  // AWS's SDK has no cache.
+  const files = readdirSync(path('../bundle')).filter((name) => /^(?!aws-).*(?<!-thread|-lua)\.cjs$/.test(name));
   expect(files).toContain('main.cjs');
   const taken = `import { scriptOf } from ${JSON.stringify(path('../dist/load-bundle.js'))};
     console.log(process.argv.slice(1).filter((file) => scriptOf(file).cachedDataRejected === false).length);`;
