@@ -14,16 +14,17 @@ const call = (line: string) => store.call(...line.split(' '));
 const numbered = (length: number, step = 1) => Array.from({ length }, (_, at) => `${at * step}`.padStart(40, '0'));
 /** The keys and heads of collections with long members, without their pages. */
 let heavyHeads: Map<string, string>;
+const heavy = new MemoryStore();
 
 beforeAll(() => {
   store.call('sadd', 'large', ...numbered(6000));
   store.call('sadd', 'medium', ...numbered(1000));
   store.call('sadd', 'few', ...numbered(5, 1700));
 
-  const heavy = new MemoryStore();
   const members = numbered(1000).map((member) => member.padEnd(3000));
   heavy.call('sadd', 'heavy', ...members);
   heavy.call('zadd', 'ranked', ...members.slice(500).flatMap((member) => ['1', member]));
+  heavy.call('sadd', 'other', ...members.map((member) => `-${member}`));
   heavy.call('sadd', 'few', 'member');
   const isPage = (key: string) => key.startsWith(hiddenKinds.attachment) && !key.endsWith('}');
   heavyHeads = new Map([...heavy.keys].filter(([key]) => !isPage(key)));
@@ -71,18 +72,27 @@ it('a union of 240,000 members must run as a large request, which has more time'
   expect(hasPhrase(message, 'too-many-redis-keys')).toBe(true);
 });
 
+it.each(['sunionstore a heavy few', 'zunionstore a 2 ranked few', 'zrangestore a ranked 0 -1', 'copy ranked a'])(
+  '"%s" becomes a large request before it reads a page, because its result needs a commit in parts',
+  (line) => {
+    const { message } = runMulti([line], RESULT_BYTES_MAX, heavyHeads) as { message: string };
+    expect(hasPhrase(message, 'too-many-redis-keys')).toBe(true);
+  },
+);
+
 it.each([
-  'sunionstore a heavy few',
-  'sinterstore a heavy heavy',
-  'sdiffstore a heavy few',
-  'zunionstore a 2 ranked few',
-  'zinterstore a 2 ranked ranked',
-  'zdiffstore a 2 ranked few',
-  'zrangestore a ranked 0 -1',
-  'copy ranked a',
-])('"%s" becomes a large request before it reads a page, because its result needs a commit in parts', (line) => {
-  const { message } = runMulti([line], RESULT_BYTES_MAX, heavyHeads) as { message: string };
-  expect(hasPhrase(message, 'too-many-redis-keys')).toBe(true);
+  ['sinterstore a heavy heavy', true],
+  ['sdiffstore a heavy few', true],
+  ['zinterstore a 2 ranked ranked', true],
+  ['zdiffstore a 2 ranked few', true],
+  ['sinterstore a heavy other', false],
+  ['sdiffstore a heavy heavy', false],
+  ['zinterstore a 2 ranked other', false],
+  ['zdiffstore a 2 ranked ranked', false],
+])('the result of "%s" decides whether it is a large request: %s', (line, isLarge) => {
+  const outcome = runMulti([line], RESULT_BYTES_MAX, heavy.keys) as { type: string; message?: string };
+  if (isLarge) expect(hasPhrase(outcome.message ?? '', 'too-many-redis-keys')).toBe(true);
+  else expect(outcome.type).toBe('done');
 });
 
 it('results that exceed the budget together are refused, unless they replace each other', () => {

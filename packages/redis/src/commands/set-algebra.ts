@@ -11,8 +11,7 @@ import { fail, syntaxError } from '../resp/reply.ts';
 import type { Arguments, Command, Commands } from './command.ts';
 import { allKeys, reading, writing } from './command.ts';
 import { rangeReply } from './sorted-sets.ts';
-import type { Extent } from './store-result.ts';
-import { expectResult, storeResult } from './store-result.ts';
+import { expectResult, extentOf, storeResult } from './store-result.ts';
 
 interface Query {
   inputs: readonly Input[];
@@ -23,34 +22,45 @@ interface Query {
 
 type Option = 'weights' | 'aggregate' | 'withscores' | 'limit';
 
-/** Returns the extent of the largest result that an operation can have. There is at least one input. */
-type Bound = (inputs: readonly Extent[]) => Extent;
+/** Computes a result, and announces the work of storing it as soon as its extent is known. */
+type StoredOperation = (draft: Draft, type: 'set' | 'zset', inputs: readonly Input[], aggregate: Aggregate) => Scored[];
 
 const SCORING: readonly Option[] = ['weights', 'aggregate'];
 
-const allInputs: Bound = (inputs) =>
-  inputs.reduce((sum, { size, bytes }) => ({ size: sum.size + size, bytes: sum.bytes + bytes }));
-const smallestInput: Bound = (inputs) => inputs.reduce((least, each) => (each.size < least.size ? each : least));
-const firstInput: Bound = ([first]) => first as Extent;
+const storedUnion: StoredOperation = (draft, type, inputs, aggregate) => {
+  const size = inputs.reduce((sum, { members }) => sum + members.size, 0);
+  const bytes = inputs.reduce((sum, { members }) => sum + members.bytes, 0);
+  expectResult(draft, type, { size, bytes });
+  return union(draft.host, inputs, aggregate);
+};
+
+/** For an operation whose result can be far smaller than its inputs, so that only the result tells its extent. */
+function measured(operation: Operation): StoredOperation {
+  return (draft, type, inputs, aggregate) => {
+    const entries = operation(draft.host, inputs, aggregate);
+    expectResult(draft, type, extentOf(entries));
+    return entries;
+  };
+}
 
 export const setAlgebraCommands: Commands = {
   sunion: returningSet(union),
-  sunionstore: storingSet(union, allInputs),
+  sunionstore: storingSet(storedUnion),
   sinter: returningSet(intersection),
-  sinterstore: storingSet(intersection, smallestInput),
+  sinterstore: storingSet(measured(intersection)),
   sintercard: reading(-3, countInSets, countedKeys),
   sdiff: returningSet(difference),
-  sdiffstore: storingSet(difference, firstInput),
+  sdiffstore: storingSet(measured(difference)),
 };
 
 export const sortedAlgebraCommands: Commands = {
   zunion: returningSorted('zunion', union, SCORING),
-  zunionstore: storingSorted('zunionstore', union, allInputs, SCORING),
+  zunionstore: storingSorted('zunionstore', storedUnion, SCORING),
   zinter: returningSorted('zinter', intersection, SCORING),
-  zinterstore: storingSorted('zinterstore', intersection, smallestInput, SCORING),
+  zinterstore: storingSorted('zinterstore', measured(intersection), SCORING),
   zintercard: reading(-3, countInSorted, countedKeys),
   zdiff: returningSorted('zdiff', difference, []),
-  zdiffstore: storingSorted('zdiffstore', difference, firstInput, []),
+  zdiffstore: storingSorted('zdiffstore', measured(difference), []),
 };
 
 function returningSet(operation: Operation): Command {
@@ -61,12 +71,9 @@ function returningSet(operation: Operation): Command {
   return reading(-2, run, allKeys);
 }
 
-function storingSet(operation: Operation, boundOf: Bound): Command {
-  const run: Command['run'] = (draft, [target, ...keys]) => {
-    const inputs = setsAt(draft, keys);
-    expectResult(draft, 'set', boundOf(inputs.map(({ members }) => members)));
-    return storeResult(draft, target, 'set', operation(draft.host, inputs, aggregates.sum));
-  };
+function storingSet(operation: StoredOperation): Command {
+  const run: Command['run'] = (draft, [target, ...keys]) =>
+    storeResult(draft, target, 'set', operation(draft, 'set', setsAt(draft, keys), aggregates.sum));
   return writing(-3, run, allKeys);
 }
 
@@ -85,11 +92,10 @@ function returningSorted(name: string, operation: Operation, options: readonly O
   return reading(-3, run, countedKeys);
 }
 
-function storingSorted(name: string, operation: Operation, boundOf: Bound, options: readonly Option[]): Command {
+function storingSorted(name: string, operation: StoredOperation, options: readonly Option[]): Command {
   const run: Command['run'] = (draft, [target, ...args]) => {
     const { inputs, aggregate } = parseQuery(draft, name, args, options);
-    expectResult(draft, 'zset', boundOf(inputs.map(({ members }) => members)));
-    return storeResult(draft, target, 'zset', operation(draft.host, inputs, aggregate));
+    return storeResult(draft, target, 'zset', operation(draft, 'zset', inputs, aggregate));
   };
   return writing(-4, run, ([target, ...args]) => [target, ...countedKeys(args)]);
 }

@@ -4,20 +4,25 @@ import { Dictionary } from '../data/dictionary.ts';
 import type { Draft } from '../data/draft.ts';
 import type { Scored } from '../data/sorted-set.ts';
 import { encodeScore, SortedSet } from '../data/sorted-set.ts';
+import { bytesOfEntry } from '../data/tree.ts';
 
 /** The time to store a member, in members of a union. A sorted set has two trees. */
 const STORING_COST = { set: 0.5, zset: 3 };
 const TREE_COUNTS = { set: 1, zset: 2 };
 
 /** The members that a result can have at most, and about their size in one tree. */
-export type Extent = Pick<Dictionary, 'size' | 'bytes'>;
+type Extent = Pick<Dictionary, 'size' | 'bytes'>;
 
 /**
- * Announces the work of storing a result. A command calls it before it computes the result, because a request that
- * moves to a thread, or becomes a large request, starts again.
+ * Announces the work of storing a result. A command calls it as early as it can, because a request that moves to a
+ * thread, or becomes a large request, starts again.
  */
 export function expectResult(draft: Draft, type: 'set' | 'zset', { size, bytes }: Extent): void {
   draft.host.expectWork?.(STORING_COST[type] * size, TREE_COUNTS[type] * bytes);
+}
+
+export function extentOf(entries: readonly Scored[]): Extent {
+  return { size: entries.length, bytes: entries.reduce((sum, { member }) => sum + bytesOfEntry([member, '']), 0) };
 }
 
 /** Returns the extent of so many average members of the sorted set. */
