@@ -19,7 +19,7 @@ import {
   readIdentityHeaders,
 } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { describeClientMismatch, REFUSAL_HEADER } from '@kvorum/common/internal';
+import { CLIENT_NAME_HEADER, describeClientMismatch, ownClientNames, REFUSAL_HEADER } from '@kvorum/common/internal';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
 import type { PortClaim } from './port-claim.ts';
@@ -283,6 +283,8 @@ function refusalOf(request: IncomingMessage, handlers: WebHandlers): Refusal | u
   const chosen = spoken.choose(offered);
   if (chosen === undefined) return { status: 426, reason: describeMismatch(spoken, offered) };
   if (path === CLIENT_PATH) {
+    // A node routes no keys, and the status can name an outdated spare only if its join requests arrive.
+    if (request.headers[CLIENT_NAME_HEADER] === ownClientNames.node) return undefined;
     const unfit = dialectOf(spoken.versionOf(chosen)).whyUnfit(handlers.layout());
     return unfit === undefined ? undefined : { status: 426, reason: unfit };
   }

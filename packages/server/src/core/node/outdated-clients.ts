@@ -12,6 +12,8 @@ import type { Responder } from '../requests/responder.ts';
 export function refuseOutdated(dialect: Dialect, body: RequestBody, layout: Layout | undefined): ReplyBody | undefined {
   const reason = dialect.whyUnfit(layout);
   if (reason === undefined) return undefined;
+  // A join request has a refusal of its own, which also notes an outdated spare for the status.
+  if (body.type === 'check-in') return undefined;
   // A client would repeat this request until its timeout, whereas the refusal of its first command ends the call.
   if (body.type === 'group' && body.request.type === 'open-session') return undefined;
   return body.type === 'watch' ? endOfStream(reason) : refusal('unsupported-version', reason);
