@@ -3,11 +3,13 @@
  * per minute, with a value for each server. The exit status is 1 if a figure still rises, a visit failed, or the run
  * is too short for a verdict.
  */
+import { setTimeout as delay } from 'node:timers/promises';
 import { Cluster } from './lib/cluster.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
 import { liveHeapOf, REPORTS_LIVE_HEAP } from './lib/live-heap.js';
 import { paced } from './lib/load.js';
 import { descriptorsOf, filesIn, meter, MIB, usageOf } from './lib/processes.js';
+import { sum } from './lib/statistics.js';
 import { print, showFailures, table } from './lib/table.js';
 import { FIGURES, MINUTES_MIN, verdictOf } from './soak/verdict.js';
 import { openVisits } from './soak/visits.js';
@@ -23,6 +25,12 @@ const flags = benchmark('soak', 'Measures whether memory, descriptors, files and
 /** Small enough for the caches to fill within minutes, and large enough that no client is disconnected for memory. */
 const SMALL_MEMORY = '320MiB';
 const SMALL_HISTORY = { ageMs: 60_000, bytes: 16 * MIB };
+
+/**
+ * The log tail grows to twice its size and is then trimmed, about once a minute. With one sample a minute, that
+ * sawtooth would look like a slow rise.
+ */
+const MEMORY_SAMPLES_PER_MINUTE = 6;
 
 const cluster = await Cluster.start({
   partitions: flags.partitions,
@@ -49,21 +57,35 @@ process.exit(verdict.problems.length === 0 ? 0 : 1);
 
 async function measureMinute() {
   const used = meter(cluster.pids);
-  const { count, failures } = await paced(flags.rate, 60, visits.next);
-  const usage = {
-    cpuMs: used('cpuUs').map((us) => us / 1000 / count),
-    rssMib: cluster.pids.map((pid) => usageOf(pid).memoryBytes / MIB),
+  const [{ count, failures }, samples] = await Promise.all([paced(flags.rate, 60, visits.next), sampleMemory()]);
+  const totalOf = (figure, server) => sum(samples.map((sample) => sample[figure][server] ?? 0));
+  const meansOf = (figure) => samples[0][figure].map((_, server) => totalOf(figure, server) / samples.length);
+  return {
+    failures,
+    heapMib: meansOf('heapMib'),
+    codeMib: meansOf('codeMib'),
+    rssMib: meansOf('rssMib'),
+    cpuMs: used('cpuUs').map((us, server) => (us - totalOf('samplingUs', server)) / 1000 / count),
     descriptors: cluster.pids.map(descriptorsOf),
     files: cluster.founders.map((index) => filesIn(cluster.directoryOf(index)).length),
   };
-  // Measuring the heap collects its garbage. The last server is spared, so that its RSS is that of a user's server.
-  const heaps = await Promise.all(cluster.processes.slice(0, -1).map(liveHeapOf));
-  return {
-    ...usage,
-    failures,
-    heapMib: heaps.map(({ liveMib }) => liveMib),
-    codeMib: heaps.map(({ codeMib }) => codeMib),
+}
+
+/** Returns the samples of a minute. Each has a value per server for each figure. */
+async function sampleMemory() {
+  const takeSample = async (_, index) => {
+    await delay((index * 60_000) / MEMORY_SAMPLES_PER_MINUTE);
+    const rssMib = cluster.pids.map((pid) => usageOf(pid).memoryBytes / MIB);
+    // Measuring the heap collects its garbage. The last server is spared, so that its RSS is that of a user's server.
+    const heaps = await Promise.all(cluster.processes.slice(0, -1).map(liveHeapOf));
+    return {
+      rssMib,
+      heapMib: heaps.map(({ liveMib }) => liveMib),
+      codeMib: heaps.map(({ codeMib }) => codeMib),
+      samplingUs: heaps.map(({ cpuUs }) => cpuUs),
+    };
   };
+  return Promise.all(Array.from({ length: MEMORY_SAMPLES_PER_MINUTE }, takeSample));
 }
 
 function printVerdict({ trends, problems }) {
