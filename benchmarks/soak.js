@@ -60,12 +60,14 @@ async function measureMinute() {
   const [{ count, failures }, samples] = await Promise.all([paced(flags.rate, 60, visits.next), sampleMemory()]);
   const totalOf = (figure, server) => sum(samples.map((sample) => sample[figure][server] ?? 0));
   const meansOf = (figure) => samples[0][figure].map((_, server) => totalOf(figure, server) / samples.length);
+  const cpuMs = used('cpuUs').map((us, server) => (us - totalOf('samplingUs', server)) / 1000 / count);
   return {
     failures,
     heapMib: meansOf('heapMib'),
     codeMib: meansOf('codeMib'),
     rssMib: meansOf('rssMib'),
-    cpuMs: used('cpuUs').map((us, server) => (us - totalOf('samplingUs', server)) / 1000 / count),
+    // The busiest server comes first, because an election moves the leader's work to another server.
+    cpuMs: cpuMs.toSorted((a, b) => b - a),
     descriptors: cluster.pids.map(descriptorsOf),
     files: cluster.founders.map((index) => filesIn(cluster.directoryOf(index)).length),
   };
