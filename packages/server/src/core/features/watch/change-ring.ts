@@ -5,7 +5,7 @@
  *
  * State: the records at positions [start, end), and the buffers that they keep alive. Invariants: the ring has every
  * applied change above `floor`; a position is never reused; `bytes` includes the whole of each buffer that a record
- * refers to.
+ * refers to, and the memory of all records except the free slots of the first and the last page.
  */
 import type { FloorReason, KeyRange, Version, WatchTarget, Writer } from '@kvorum/common';
 import { Arena, changeKinds } from '@kvorum/common';
@@ -14,7 +14,7 @@ import { BufferRuns } from '../../storage/buffer-runs.ts';
 import { compareKey, countBefore, isVisibleIn } from '../../storage/key-order.ts';
 import type { ChangeSink, PreparedChange } from '../../state/change-sink.ts';
 
-/** The fields of a record in `#numbers`. */
+/** The fields of a record in its page's `numbers`. */
 const REVISION = 0;
 const KIND = 1;
 const KEY_START = 2;
@@ -39,9 +39,17 @@ const PURGED = 0x40;
 /** The memory of a record, and of the array object that a run of records shares. */
 const RECORD_BYTES = 8 * (FIELDS + 1);
 const VIEW_BYTES = 96;
-const CAPACITY_MIN = 16;
+/** The records lie in pages, because an array that doubles would take up to twice the memory that `bytes` reports. */
+const PAGE_BITS = 7;
+const PAGE_RECORDS = 1 << PAGE_BITS;
 
 const NOTHING = new Uint8Array(0);
+
+interface Page {
+  readonly numbers: Float64Array;
+  /** For each record, the bytes to which its offsets refer. */
+  readonly sources: Uint8Array[];
+}
 
 /** Takes the key of a change, which lies between these offsets. */
 export interface KeyVisitor {
@@ -52,9 +60,9 @@ export interface KeyVisitor {
 export class ChangeRing implements ChangeSink {
   readonly #onReset: () => void;
   readonly #expiries: ChangeRing | undefined;
-  /** Both are circular, with a capacity that is a power of two. `#head` is the slot of `start`. */
-  #numbers = new Float64Array(CAPACITY_MIN * FIELDS);
-  #sources = new Array<Uint8Array>(CAPACITY_MIN).fill(NOTHING);
+  /** A record's _slot_ is its distance from the beginning of the first page. */
+  readonly #pages: Page[] = [];
+  /** The slot of `start`. */
   #head = 0;
   #start = 0;
   #length = 0;
@@ -134,7 +142,7 @@ export class ChangeRing implements ChangeSink {
     const end = this.positionAfter(revision);
     for (let position = this.positionAfter(revision - 1); position < end; position += 1) {
       const slot = this.#slotOf(position);
-      this.#numbers[slot * FIELDS + KIND] = isCommitted ? this.#field(slot, KIND) & ~PENDING : VOID;
+      this.#setKind(slot, isCommitted ? this.#field(slot, KIND) & ~PENDING : VOID);
     }
   }
 
@@ -143,8 +151,7 @@ export class ChangeRing implements ChangeSink {
     for (let position = this.#start; position < this.end; position += 1) {
       const slot = this.#slotOf(position);
       const kind = this.#field(slot, KIND);
-      if (kind !== VOID && !this.#isClaim(slot) && this.#isIn(range, slot))
-        this.#numbers[slot * FIELDS + KIND] = kind | PURGED;
+      if (kind !== VOID && !this.#isClaim(slot) && this.#isIn(range, slot)) this.#setKind(slot, kind | PURGED);
     }
   }
 
@@ -165,9 +172,6 @@ export class ChangeRing implements ChangeSink {
       this.#runs = new BufferRuns();
       this.#copies = new Arena();
     }
-    let capacity = this.#sources.length;
-    while (capacity > CAPACITY_MIN && this.#length < capacity / 4) capacity /= 2;
-    if (capacity < this.#sources.length) this.#resize(capacity);
   }
 
   /** The position of the first change above the revision; `end` if there is none. */
@@ -189,12 +193,13 @@ export class ChangeRing implements ChangeSink {
 
   /** Whether the changes of this prepared revision are still in the ring, and still pending. */
   isPending(revision: Version): boolean {
-    return revision > this.#floor && this.isPendingAt(this.positionAfter(revision - 1));
+    const position = this.positionAfter(revision - 1);
+    return revision > this.#floor && position < this.end && this.isPendingAt(position);
   }
 
   visit(position: number, visitor: KeyVisitor): void {
     const slot = this.#slotOf(position);
-    const source = this.#sources[slot] as Uint8Array;
+    const source = this.#sourceAt(slot);
     const start = this.#field(slot, KEY_START);
     const end = this.#field(slot, KEY_END);
     const revision = this.#field(slot, REVISION);
@@ -233,16 +238,16 @@ export class ChangeRing implements ChangeSink {
   #writeSlice(writer: Writer, slot: number, startField: number, endField: number): void {
     const start = this.#field(slot, startField);
     const end = this.#field(slot, endField);
-    writer.uint(end - start).part(this.#sources[slot] as Uint8Array, start, end);
+    writer.uint(end - start).part(this.#sourceAt(slot), start, end);
   }
 
   #compare(key: Uint8Array, slot: number): number {
-    const source = this.#sources[slot] as Uint8Array;
+    const source = this.#sourceAt(slot);
     return compareKey(key, source, this.#field(slot, KEY_START), this.#field(slot, KEY_END));
   }
 
   #isIn(range: KeyRange, slot: number): boolean {
-    const source = this.#sources[slot] as Uint8Array;
+    const source = this.#sourceAt(slot);
     return isVisibleIn(range, source, this.#field(slot, KEY_START), this.#field(slot, KEY_END));
   }
 
@@ -256,11 +261,23 @@ export class ChangeRing implements ChangeSink {
    * change the layout of every `Writer`, and so discard the compiled code of the whole write path.
    */
   #field(slot: number, field: number): number {
-    return Math.trunc(this.#numbers[slot * FIELDS + field] as number);
+    return Math.trunc(this.#pageOf(slot).numbers[placeOf(slot) * FIELDS + field] as number);
+  }
+
+  #setKind(slot: number, kind: number): void {
+    this.#pageOf(slot).numbers[placeOf(slot) * FIELDS + KIND] = kind;
+  }
+
+  #sourceAt(slot: number): Uint8Array {
+    return this.#pageOf(slot).sources[placeOf(slot)] as Uint8Array;
+  }
+
+  #pageOf(slot: number): Page {
+    return this.#pages[slot >> PAGE_BITS] as Page;
   }
 
   #slotOf(position: number): number {
-    return (this.#head + position - this.#start) & (this.#sources.length - 1);
+    return this.#head + position - this.#start;
   }
 
   #copy(kind: number, revision: Version, key: Uint8Array, value: Uint8Array, token: Version): void {
@@ -280,12 +297,12 @@ export class ChangeRing implements ChangeSink {
     valueEnd: number,
     token: Version,
   ): void {
-    if (this.#length === this.#sources.length) this.#resize(2 * this.#length);
     if (this.#runs.moveTo(source)) this.#pin(source.buffer);
     const { bytes, offset } = this.#runs;
     const slot = this.#slotOf(this.end);
-    const numbers = this.#numbers;
-    const at = slot * FIELDS;
+    if (slot === this.#pages.length * PAGE_RECORDS) this.#pages.push(createPage());
+    const { numbers, sources } = this.#pageOf(slot);
+    const at = placeOf(slot) * FIELDS;
     numbers[at + REVISION] = revision;
     numbers[at + KIND] = kind;
     numbers[at + KEY_START] = offset + keyStart;
@@ -293,18 +310,19 @@ export class ChangeRing implements ChangeSink {
     numbers[at + VALUE_START] = offset + valueStart;
     numbers[at + VALUE_END] = offset + valueEnd;
     numbers[at + TOKEN] = token;
-    this.#sources[slot] = bytes;
+    sources[placeOf(slot)] = bytes;
     this.#length += 1;
   }
 
   #dropOldest(): void {
-    const source = this.#sources[this.#head] as Uint8Array;
+    const source = this.#sourceAt(this.#head);
     this.#floor = this.#field(this.#head, REVISION);
-    this.#sources[this.#head] = NOTHING;
-    this.#head = this.#slotOf(this.#start + 1);
+    this.#pageOf(this.#head).sources[this.#head] = NOTHING;
+    this.#head = placeOf(this.#head + 1);
+    if (this.#head === 0) this.#pages.shift();
     this.#start += 1;
     this.#length -= 1;
-    if (this.#sources[this.#head] !== source) this.#unpin(source.buffer);
+    if (this.#length === 0 || this.#sourceAt(this.#head) !== source) this.#unpin(source.buffer);
   }
 
   #pin(buffer: ArrayBufferLike): void {
@@ -319,17 +337,16 @@ export class ChangeRing implements ChangeSink {
     else this.#pins.set(buffer, runs);
     this.#pinnedBytes -= VIEW_BYTES + (runs === 0 ? buffer.byteLength : 0);
   }
+}
 
-  #resize(capacity: number): void {
-    const numbers = new Float64Array(capacity * FIELDS);
-    const sources = new Array<Uint8Array>(capacity).fill(NOTHING);
-    const beforeWrap = Math.min(this.#length, this.#sources.length - this.#head);
-    numbers.set(this.#numbers.subarray(this.#head * FIELDS, (this.#head + beforeWrap) * FIELDS));
-    numbers.set(this.#numbers.subarray(0, (this.#length - beforeWrap) * FIELDS), beforeWrap * FIELDS);
-    for (let place = 0; place < this.#length; place += 1)
-      sources[place] = this.#sources[this.#slotOf(this.#start + place)] as Uint8Array;
-    this.#numbers = numbers;
-    this.#sources = sources;
-    this.#head = 0;
-  }
+function createPage(): Page {
+  return {
+    numbers: new Float64Array(PAGE_RECORDS * FIELDS),
+    sources: new Array<Uint8Array>(PAGE_RECORDS).fill(NOTHING),
+  };
+}
+
+/** The place of a slot within its page. */
+function placeOf(slot: number): number {
+  return slot & (PAGE_RECORDS - 1);
 }
