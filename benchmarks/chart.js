@@ -25,7 +25,7 @@ const latencyRatio = (row) => 1 / Math.max(...row.figures('Kvorum ÷ etcd'));
 writeRatioChart(flags.out ?? path.join(docs, 'figures/performance.svg'), {
   'Throughput: Kvorum ÷ etcd': [
     ...rowsOf('Puts and gets').map((row) => [row.label, rateRatio(row)]),
-    ...rowsOf('Transactions and backups').map((row) => [`Transactions: ${row.label.toLowerCase()}`, rateRatio(row)]),
+    ...rowsOf('Transactions').map((row) => [`Transactions: ${row.label.toLowerCase()}`, rateRatio(row)]),
     ...coordination.filter((row) => !isLatency(row)).map((row) => [row.label, rateRatio(row)]),
     ...http.map((row) => [`HTTP ${row.label}`, row.figures('Ratio')[0]]),
   ],

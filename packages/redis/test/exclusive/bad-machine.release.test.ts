@@ -1,6 +1,6 @@
 /**
- * Crosses the faults of one of three machines with what users do, and prints the table of pauses in
- * docs/benchmarks.md. bad-machine/row.ts has the schedule of a row.
+ * Crosses the faults of one of three machines with what users do, and prints a table of the longest pauses.
+ * bad-machine/row.ts has the schedule of a row.
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
