@@ -116,6 +116,7 @@ function smallestLimits(random: RandomStream): Limits {
     movesPerNodeMax: 1,
     readBytesPerConnectionMax: 20,
     readBytesPerNodeMax: 400,
+    startedReadsPerNodeMax: 4,
     deferredReadsPerNodeMax: 2,
     watchesPerConnectionMax: 1,
     watchesPerNodeMax: 1,

@@ -148,6 +148,8 @@ export const defaultLimits = {
    * quarter of it.
    */
   readBytesPerNodeMax: 128 * 1024 * 1024,
+  /** Read requests that a node has in progress. Further ones are deferred, except the first of each connection. */
+  startedReadsPerNodeMax: 32_768,
   /** Deferred read requests of a node. Further ones are refused as `busy`, except the first of each connection. */
   deferredReadsPerNodeMax: 32_768,
   /**

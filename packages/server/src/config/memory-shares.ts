@@ -23,7 +23,10 @@ const SHARES = {
    * record.
    */
   lookups: [7, 7],
-  /** Freed memory that the allocator keeps, and what is allocated between two samples of the memory watch. */
+  /**
+   * Freed memory that the allocator keeps, what is allocated between two samples of the memory watch, and the storage
+   * thread's copy of a large flush.
+   */
   reserve: [46, 172],
   /** The main thread's objects, besides those below. */
   heap: [17, 26],
@@ -41,7 +44,7 @@ const SHARES = {
   replies: [4, 64],
   /** Uploads and downloads, half each. */
   http: [8, 64],
-  /** Sockets, watches and deferred reads, which are limited by count. */
+  /** Sockets, watches and pending reads, which are limited by count. */
   connections: [4, 32],
   redisBuffers: [5, 32],
   redisResults: [4, 32],
@@ -108,6 +111,7 @@ export function limitsWithin(budgetBytes: number, isShort = false): Partial<Limi
     subscriptionsPerNodeMax: defaultLimits.subscriptionsPerNodeMax * countShare,
     httpEventStreamsMax: defaultLimits.httpEventStreamsMax * countShare,
     httpListingsMax: Math.max(1, defaultLimits.httpListingsMax * scaleOf(budgetBytes)),
+    startedReadsPerNodeMax: defaultLimits.startedReadsPerNodeMax * countShare,
     deferredReadsPerNodeMax: defaultLimits.deferredReadsPerNodeMax * countShare,
     redisBufferedBytesMax: shares.redisBuffers * overdraft,
     redisResultBytesMax: shares.redisResults,

@@ -14,7 +14,6 @@ import type { ReaderId } from '../messages/reader-id.ts';
 import type { ReplyHost } from './one-reply.ts';
 import { OneReply } from './one-reply.ts';
 import type { DeferredRead, ReadPacer } from './read-pacer.ts';
-import { FORWARDED_READS_MAX } from './read-pacer.ts';
 import type { RequestHandler } from './responder.ts';
 
 /**
@@ -35,14 +34,16 @@ export class PacedRead extends OneReply<ReadHost> implements ReadBudget, Deferre
   /** Whether it counts among the forwarded reads of its connection. */
   #isCounted = false;
 
-  /** Starts the read, or defers it if the connection has deferred reads or too many forwarded ones. */
+  /** Starts the read, or defers it if the connection has deferred reads or too many in progress. */
   start(): void {
+    const { pacer } = this.host;
     const { account } = this.link;
-    if (account.deferred.length > 0 || account.forwarded >= FORWARDED_READS_MAX) this.host.pacer.defer(account, this);
+    if (account.deferred.length > 0 || !pacer.mayStart(account)) pacer.defer(account, this);
     else this.restart();
   }
 
   restart(): void {
+    this.host.pacer.onStarted(this.link.account);
     this.host.handler(this.asked, this, this.link);
   }
 
@@ -77,7 +78,7 @@ export class PacedRead extends OneReply<ReadHost> implements ReadBudget, Deferre
     const { account } = this.link;
     if (this.#isCounted) account.forwarded -= 1;
     this.#isCounted = false;
-    if (this.expectedBytes > 0) pacer.settle(account, this);
+    pacer.settle(account, this);
     if (body.type === 'refused' && hasPhrase(body.message, 'over-read-share')) this.link.usage.onRefused('reads');
     if (isOverBudget(body)) {
       // An equal refusal that is another object has come from a peer.

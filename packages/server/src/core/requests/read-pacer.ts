@@ -2,7 +2,8 @@
  * Backpressure for reads. A connection holds the replies that it has not sent yet. A read that finds its connection or
  * the node over budget is deferred: it waits here, where it holds no values, and starts again when the budget allows.
  * Connections take turns. A client below its share may exceed the node's budget, so the unread replies of one token do
- * not hold up the reads of others.
+ * not hold up the reads of others. A read is also deferred while the node has too many in progress, because each takes
+ * memory in its group.
  *
  * State: an account per connection, and the node's totals. Invariants: the reply that reaches a budget is the last to
  * be admitted, so a large value has the same chance as a small one; a connection that reads its replies can always get
@@ -31,7 +32,7 @@ const REPLY_BYTES_MIN = 64;
  * The most reads of one connection in flight at peers. The peer's budget bounds their replies, but not the work of
  * refusing them.
  */
-export const FORWARDED_READS_MAX = 128;
+const FORWARDED_READS_MAX = 128;
 /** How often backlogs are sampled, with and without deferred reads. A connection does not report when it drains. */
 const POLL_MS = { deferred: 2, idle: 100 };
 
@@ -68,6 +69,8 @@ export class ReadAccount {
   replyBytes = 0;
   /** The bytes reserved for the replies of its restarted reads. */
   expectedBytes = 0;
+  /** Its reads that were started and are not answered yet. */
+  started = 0;
   /** Its reads that were forwarded and are not answered yet. */
   forwarded = 0;
   /** When the backlog last shrank, or began. */
@@ -102,6 +105,7 @@ export class ReadPacer {
   #turnBytes = 0;
   #turn = 0;
   #expectedBytes = 0;
+  #startedReads = 0;
   #deferredReads = 0;
   /** Who holds the deferred reads. It is built only in a turn that finds them at their limit. */
   #deferredShares: Holdings<ReadAccount> | undefined;
@@ -127,6 +131,17 @@ export class ReadPacer {
   /** Whether the node's budget is spent and this connection holds a part of it. */
   isCongesting(account: ReadAccount): boolean {
     return account.backlogBytes > 0 && !this.#fits(account, this.#backlogBytes, this.#limits.readBytesPerNodeMax);
+  }
+
+  /** Whether the connection may have another read in progress. Its first one bypasses the node's limit. */
+  mayStart({ started, forwarded }: ReadAccount): boolean {
+    if (forwarded >= FORWARDED_READS_MAX) return false;
+    return started === 0 || this.#startedReads < this.#limits.startedReadsPerNodeMax;
+  }
+
+  onStarted(account: ReadAccount): void {
+    account.started += 1;
+    this.#startedReads += 1;
   }
 
   /** Whether a reply of the usual size would be admitted. */
@@ -165,12 +180,14 @@ export class ReadPacer {
     this.#ports.schedule();
   }
 
-  /** Releases the reservation of a read that has its reply, or is deferred again. */
+  /** Ends a started read that has its reply, or is deferred again, and releases its reservation. */
   settle(account: ReadAccount, read: DeferredRead): void {
-    // `forget` has released all reservations of a closed connection.
-    const bytes = Math.min(read.expectedBytes, account.expectedBytes);
-    account.expectedBytes -= bytes;
-    this.#expectedBytes -= bytes;
+    // `forget` has released all reads of a closed connection.
+    if (account.started === 0) return;
+    account.started -= 1;
+    this.#startedReads -= 1;
+    account.expectedBytes -= read.expectedBytes;
+    this.#expectedBytes -= read.expectedBytes;
     read.expectedBytes = 0;
   }
 
@@ -192,6 +209,8 @@ export class ReadPacer {
     this.#setBacklog(account, 0);
     this.#expectedBytes -= account.expectedBytes;
     account.expectedBytes = 0;
+    this.#startedReads -= account.started;
+    account.started = 0;
   }
 
   /** To be called after the turn's replies were sent. It may produce further replies, which are refusals. */
@@ -283,7 +302,7 @@ export class ReadPacer {
   /** Restarts one read per connection and round. An account that is added again is visited again, after the others. */
   #restartRoundRobin(): void {
     for (const account of this.#waiting) {
-      if (account.forwarded >= FORWARDED_READS_MAX) continue;
+      if (!this.mayStart(account)) continue;
       const bytes = Math.max(account.replyBytes, REPLY_BYTES_MIN);
       const isNodeBusy = this.#expectedBytes >= this.#limits.readBytesPerNodeMax * RESTARTED_SHARE;
       if (isNodeBusy && account.expectedBytes + bytes > this.#smallBytes) continue;

@@ -254,6 +254,23 @@ describe('a node', () => {
     expect(rig.metrics.value('reads_dropped_total', { reason: 'queue-full' })).toBe(12);
   });
 
+  it('bounds the reads in progress on the node, and starts the first read of each connection', () => {
+    const rig = new Rig({ startedReadsPerNodeMax: 8 });
+    const greedy = rig.client().get(12, 'small');
+    const modest = rig.client().get(2, 'small');
+    expect(rig.started).toHaveLength(9);
+    rig.turns(3);
+    expect([greedy.values.length, modest.values.length]).toEqual([12, 2]);
+  });
+
+  it('does not count the reads of a closed connection as in progress', () => {
+    const rig = new Rig({ startedReadsPerNodeMax: 8 });
+    rig.endpoint.onClose(rig.client().get(8, 'small').link);
+    rig.turns();
+    rig.client().get(12, 'small');
+    expect(rig.started).toHaveLength(8);
+  });
+
   it('defers the reads of a token below its share even when another token fills the queue', () => {
     const rig = new Rig({ deferredReadsPerNodeMax: 16 });
     const refused = new Set<string>();
