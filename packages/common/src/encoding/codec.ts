@@ -157,13 +157,13 @@ export class Writer {
   }
 
   u8(value: number): this {
-    this.#reserve(1);
+    this.reserve(1);
     this.#bytes[this.#length++] = value;
     return this;
   }
 
   u32(value: number): this {
-    this.#reserve(4);
+    this.reserve(4);
     this.#bytes[this.#length++] = value >>> 24;
     this.#bytes[this.#length++] = value >>> 16;
     this.#bytes[this.#length++] = value >>> 8;
@@ -203,7 +203,7 @@ export class Writer {
     if ((value & 0x7f) === value && value <= max) return this.u8(value);
     if (!(value >= 0 && value <= max && Math.floor(value) === value))
       throw new RangeError(`${value} is not a whole number up to ${max}`);
-    this.#reserve(8);
+    this.reserve(8);
     let rest = value;
     for (; rest > 0x7fffffff; rest = Math.floor(rest / 0x80)) this.#bytes[this.#length++] = (rest & 0x7f) | 0x80;
     for (; rest >= 0x80; rest >>= 7) this.#bytes[this.#length++] = (rest & 0x7f) | 0x80;
@@ -218,7 +218,7 @@ export class Writer {
 
   /** Bytes without a length. */
   raw(value: Uint8Array): this {
-    this.#reserve(value.length);
+    this.reserve(value.length);
     this.#bytes.set(value, this.#length);
     this.#length += value.length;
     return this;
@@ -228,7 +228,7 @@ export class Writer {
   part(bytes: Uint8Array, start: number, end: number): this {
     // Copying a few bytes is faster than creating a view of them.
     if (end - start > SHORT_PART) return this.raw(bytes.subarray(start, end));
-    this.#reserve(end - start);
+    this.reserve(end - start);
     const own = this.#bytes;
     const offset = this.#length - start;
     for (let i = start; i < end; i += 1) own[offset + i] = bytes[i] as number;
@@ -259,7 +259,8 @@ export class Writer {
     return this;
   }
 
-  #reserve(extra: number): void {
+  /** Makes room for this many further bytes. @internal */
+  reserve(extra: number): void {
     if (this.#length + extra > this.#bytes.length) this.#grow(this.#length + extra);
   }
 

@@ -4,11 +4,9 @@
  */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
+import { pageBuffer } from './page-buffer.ts';
 
 const PAGE_BYTES = 4096;
-
-/** The constructor of ES2024, which Node.js 20 has. */
-const ResizableBuffer = ArrayBuffer as new (bytes: number, options: { maxByteLength: number }) => ArrayBuffer;
 
 /** Resolves with milliseconds, or with 0 if the file cannot be read. Other reads and the scrub report such errors. */
 export function timeDiskRead(file: string): Promise<number> {
@@ -18,8 +16,8 @@ export function timeDiskRead(file: string): Promise<number> {
 }
 
 async function timeRead(file: string, flags: number): Promise<number> {
-  // A direct read needs memory that starts at a page, as that of a resizable buffer does.
-  const page = new Uint8Array(new ResizableBuffer(PAGE_BYTES, { maxByteLength: PAGE_BYTES }));
+  // A direct read needs memory that starts at a page.
+  const page = new Uint8Array(pageBuffer(PAGE_BYTES));
   const handle = await open(file, flags);
   try {
     const { size } = await handle.stat();

@@ -5,9 +5,11 @@
  * Invariant: the sender overwrites a block only after the call that carried it has ended.
  */
 import { setImmediate, setTimeout } from 'node:timers/promises';
-import { copyBytes, Writer } from '@kvorum/common';
+import { Writer } from '@kvorum/common';
 import { RecordSpan } from '../../../core/index.ts';
 import { Block, BlockWriter, storedBytes } from '../lsm-tree/block.ts';
+import type { PageBuffer } from '../page-buffer.ts';
+import { pageBuffer } from '../page-buffer.ts';
 
 /**
  * The size of the buffer that both threads use, enough for a typical flush. The system allocates only the pages that
@@ -103,20 +105,37 @@ function fill(block: BlockWriter, run: RecordRun, rest: Iterator<RecordSpan>, en
   return true;
 }
 
+/**
+ * Holds the blocks of a commit that exceeds the shared memory. The memory of each returns to the system once the block
+ * is read. The allocator would keep it for this thread, beside the main thread's peak.
+ */
 export class RecordReceiver {
-  readonly #staged: Uint8Array[] = [];
+  readonly #staged: PageBuffer[] = [];
 
   stage(blocks: readonly Uint8Array[]): void {
-    this.#staged.push(...blocks.map(copyBytes));
+    for (const block of blocks) {
+      const buffer = pageBuffer(block.length);
+      new Uint8Array(buffer).set(block);
+      this.#staged.push(buffer);
+    }
   }
 
   /** The records of all staged blocks, and then those of `last`. Each is valid until the next one is read. */
   take(last: readonly Uint8Array[]): Iterable<RecordSpan> {
-    return recordsOf([...this.#staged.splice(0), ...last]);
+    return recordsOf(drain(this.#staged.splice(0), last));
   }
 }
 
-function* recordsOf(blocks: readonly Uint8Array[]): Iterable<RecordSpan> {
+/** Yields the staged blocks, and then `last`. Frees each staged block when the next one is requested. */
+function* drain(staged: readonly PageBuffer[], last: readonly Uint8Array[]): Iterable<Uint8Array> {
+  for (const buffer of staged) {
+    yield new Uint8Array(buffer);
+    buffer.resize(0);
+  }
+  yield* last;
+}
+
+function* recordsOf(blocks: Iterable<Uint8Array>): Iterable<RecordSpan> {
   const [span, copy] = [new RecordSpan(), new Writer()];
   for (const bytes of blocks) {
     const block = new Block(copy.truncate(0).raw(bytes).written);

@@ -27,6 +27,9 @@ const FRESH_NAME = 'fresh';
  */
 const COPIED_PART_MIN = 1 / 8;
 
+/** A generous estimate of what a record adds to a commit besides its entries. */
+const RECORD_HEAD_BYTES = 1024;
+
 export interface LogOptions {
   /** The log that is expected in the directory; undefined if there is none yet. */
   readonly known: KnownLog | undefined;
@@ -143,6 +146,8 @@ export class WriteAheadLog {
     const own = this.#recordsOf(writes);
     const records = [...this.#copies(own), ...own];
     const writer = new Writer();
+    // Growing by doubling would allocate up to four times the size of a large commit.
+    writer.reserve(bytesOf(records) + records.length * RECORD_HEAD_BYTES);
     writeCommit(writer, this.#id, this.#sequence, records);
     const bytes = writer.written;
     const { length } = bytes;
