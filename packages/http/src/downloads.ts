@@ -29,6 +29,14 @@ export function transferMsMax(bytes: number, timeoutMs: number): number {
   return timeoutMs * Math.max(1, bytes / BYTES_PER_TIMEOUT);
 }
 
+/**
+ * Converts a long text to bytes. A socket would hold both the text and a copy of it, and V8 does not report the copy
+ * to the server's memory watch.
+ */
+export function writable(text: string): string | Uint8Array {
+  return text.length > SMALL_BODY_BYTES ? Buffer.from(text) : text;
+}
+
 export class Downloads {
   readonly #limits: Pick<Limits, 'httpBufferedBytesMax'>;
   readonly #timeoutMs: number;
@@ -61,8 +69,9 @@ export class Downloads {
     if (status !== 204 && status !== 304) head.push('content-length', String(bytes));
     response.writeHead(status, head);
     if (!request.complete && hasBody(request)) linger(request, response, body);
+    else if (typeof body === 'string') response.end(writable(body));
     // Node.js sends a string in one buffer with the head, and bytes in a second one.
-    else if (typeof body === 'object' && bytes <= JOINED_BYTES_MAX) response.end(latin1(body), 'latin1');
+    else if (body !== undefined && bytes <= JOINED_BYTES_MAX) response.end(latin1(body), 'latin1');
     else response.end(body);
   }
 

@@ -176,3 +176,15 @@ it('builds one large event per turn of the event loop, and sends a small one at 
     });
   expect(await Promise.all([MIB, MIB, MIB, KIB].map(turnOfEvent))).toEqual([1, 2, 3, 0]);
 });
+
+it('hands a long event to the socket as bytes, which the memory budget counts', async () => {
+  const streams = new EventStreams(settingsWith({}));
+  const text = 'é'.repeat(100 * KIB);
+  const written: unknown[] = [];
+  const response = { writeHead: () => 0, write: (chunk: unknown) => written.push(chunk), end: () => 0 };
+  const events = Readable.from([{ build: () => ({ type: 'put', data: { text } }) }]);
+  const call = { account: unlistedAccount(['a']), request: {}, response, signal: { aborted: false } };
+  await streams.serve(call as unknown as Call, () => Promise.resolve({ events, idleId: () => '' }));
+  expect(written[0]).toBeInstanceOf(Uint8Array);
+  expect(written.map(String)).toEqual([`event: put\ndata: {"text":"${text}"}\n\n`]);
+});
