@@ -83,3 +83,14 @@ test("reacts when the heap nears V8's limit, or the resident size rises close to
   Object.assign(state, { garbage: 30, resident: 191 });
   expect(step()).toEqual(['young']);
 });
+
+test('lowers the ceiling by what the rest of the process takes beyond its shares, down to three quarters', () => {
+  const stepAt = (live: number, resident: number): string[] => {
+    const { state, step } = rig({ live });
+    state.resident = resident;
+    return step();
+  };
+  expect(stepAt(80, 170)).toEqual([]);
+  expect(stepAt(80, 190)).toEqual(['young', 'all', 'short']);
+  expect(stepAt(60, 1000)).toEqual(['young', 'all']);
+});

@@ -1,6 +1,7 @@
 /**
  * Keeps the process within its memory budget. The allocator keeps freed memory, so the resident size rarely falls, and
  * says only that the budget is near. From there on, the watch bounds the main thread's heap and buffers by a ceiling.
+ * The ceiling falls if the rest of the process takes more than its shares.
  *
  * 1. Garbage is collected before they reach the ceiling. Close to the budget it is collected sooner.
  * 2. If too little memory is free afterwards, memory is _short_: caches are dropped, and client queues lose their
@@ -9,8 +10,8 @@
  * 4. If there are no such consumers, memory is _full_: leaders refuse the commands that would take more
  *    (core/replication/admission/memory-guard.ts).
  *
- * State: the pressure, and the last samples. Invariant: the watch has a timer only while memory is short, or is being
- * allocated near the budget.
+ * State: the pressure, the last samples and the main thread's peak. Invariant: the watch has a timer only while memory
+ * is short, or is being allocated near the budget.
  */
 import type { CancelTimer, Clock } from '@kvorum/common';
 import type { heapUse } from './heap.ts';
@@ -31,6 +32,10 @@ export interface MemoryHost {
 /** Thresholds of the resident size, as shares of the budget. */
 const NEAR_SHARE = 0.6;
 const CRITICAL_SHARE = 0.88;
+/** The resident size, as a share of the budget, that the process may have when the main thread is at its ceiling. */
+const HIGHEST_SHARE = 0.94;
+/** The share of the ceiling that always remains, since a program that embeds the server has memory of its own. */
+const LOWEST_CEILING_SHARE = 0.75;
 /** The share of V8's heap limit that counts as the ceiling. */
 const HEAP_CEILING_SHARE = 0.7;
 /** The load above which memory is short. The load is the memory in use as a share of the ceiling. */
@@ -53,7 +58,9 @@ export class MemoryWatch {
   residentBytes = 0;
   readonly #host: MemoryHost;
   readonly #budgetBytes: number;
-  readonly #ceilingBytes: number;
+  readonly #plannedCeilingBytes: number;
+  /** The most that the main thread has held. The allocator has kept about as much. */
+  #peakBytes = 0;
   #load = 0;
   /** The lowest load since the last collection, and since the last full one. */
   #leastLoad = 0;
@@ -66,15 +73,15 @@ export class MemoryWatch {
   constructor(host: MemoryHost, budgetBytes: number, ceilingBytes: number) {
     this.#host = host;
     this.#budgetBytes = budgetBytes;
-    this.#ceilingBytes = ceilingBytes;
+    this.#plannedCeilingBytes = ceilingBytes;
   }
 
   /** Checks the memory in use. Call it whenever much may have been allocated, as after each of V8's own collections. */
   check(): void {
     const { clock } = this.#host;
     const [loadBefore, residentBefore] = [this.#load, this.residentBytes];
-    const load = this.#measure();
     this.residentBytes = this.#host.residentBytes();
+    const load = this.#measure();
     const residentShare = this.residentBytes / this.#budgetBytes;
     // Threads and native code can take more than their shares, which only the resident size shows.
     const isCritical = residentShare > CRITICAL_SHARE && this.residentBytes > residentBefore;
@@ -87,8 +94,15 @@ export class MemoryWatch {
     this.#cancelTimer = delayMs === undefined ? undefined : clock.setTimer(delayMs, () => this.check());
   }
 
+  get #ceilingBytes(): number {
+    const besideBytes = this.residentBytes - this.#peakBytes;
+    const roomBytes = HIGHEST_SHARE * this.#budgetBytes - besideBytes;
+    return Math.min(Math.max(roomBytes, LOWEST_CEILING_SHARE * this.#plannedCeilingBytes), this.#plannedCeilingBytes);
+  }
+
   #measure(): number {
     const { bytes, limitShare } = this.#host.heapUse();
+    this.#peakBytes = Math.max(bytes, this.#peakBytes);
     this.#load = Math.max(bytes / this.#ceilingBytes, limitShare / HEAP_CEILING_SHARE);
     this.#leastLoad = Math.min(this.#load, this.#leastLoad);
     this.#liveLoad = Math.min(this.#load, this.#liveLoad);
