@@ -90,6 +90,8 @@ export interface PacerPorts {
   readonly metrics: Metrics;
   /** Schedules a call of `endTurn`. */
   readonly schedule: () => void;
+  /** Returns the accounts of the open connections. */
+  readonly accounts: () => Iterable<ReadAccount>;
 }
 
 export class ReadPacer {
@@ -106,6 +108,8 @@ export class ReadPacer {
   #turn = 0;
   #expectedBytes = 0;
   #startedReads = 0;
+  /** Who holds the started reads. It is built only in a turn that finds them at their limit. */
+  #startedShares: Holdings<ReadAccount> | undefined;
   #deferredReads = 0;
   /** Who holds the deferred reads. It is built only in a turn that finds them at their limit. */
   #deferredShares: Holdings<ReadAccount> | undefined;
@@ -133,15 +137,22 @@ export class ReadPacer {
     return account.backlogBytes > 0 && !this.#fits(account, this.#backlogBytes, this.#limits.readBytesPerNodeMax);
   }
 
-  /** Whether the connection may have another read in progress. Its first one bypasses the node's limit. */
-  mayStart({ started, forwarded }: ReadAccount): boolean {
+  /**
+   * Whether the connection may start a read, within its limit of forwarded reads and the node's limit of started ones.
+   * A connection without started reads, or a client below its share, may exceed the node's limit.
+   */
+  mayStart({ link, started, forwarded }: ReadAccount): boolean {
     if (forwarded >= FORWARDED_READS_MAX) return false;
-    return started === 0 || this.#startedReads < this.#limits.startedReadsPerNodeMax;
+    const { startedReadsPerNodeMax } = this.#limits;
+    if (started === 0 || this.#startedReads < startedReadsPerNodeMax) return true;
+    this.#startedShares ??= Holdings.of(this.#ports.accounts(), (one) => [one.link.usage.holder, one.started]);
+    return this.#startedReads < startedReadsPerNodeMax * this.#startedShares.overdraft(link.usage.holder, 1);
   }
 
   onStarted(account: ReadAccount): void {
     account.started += 1;
     this.#startedReads += 1;
+    this.#startedShares?.set(account, account.link.usage.holder, account.started);
   }
 
   /** Whether a reply of the usual size would be admitted. */
@@ -217,6 +228,7 @@ export class ReadPacer {
   endTurn(): void {
     this.#turn += 1;
     this.#turnBytes = 0;
+    this.#startedShares = undefined;
     this.#deferredShares = undefined;
     if (this.#backlogged.size === 0 && this.#waiting.size === 0) return;
     const nowMs = this.#ports.clock.monotonicMs();

@@ -263,6 +263,14 @@ describe('a node', () => {
     expect([greedy.values.length, modest.values.length]).toEqual([12, 2]);
   });
 
+  it('starts the reads of a token below its share while another token has filled the node', () => {
+    const rig = new Rig({ startedReadsPerNodeMax: 16 });
+    new Client(rig.endpoint, unlistedAccount(['greedy'])).get(30, 'small');
+    expect(rig.started).toHaveLength(16);
+    new Client(rig.endpoint, unlistedAccount(['modest'])).get(10, 'small');
+    expect(rig.started).toHaveLength(20);
+  });
+
   it('does not count the reads of a closed connection as in progress', () => {
     const rig = new Rig({ startedReadsPerNodeMax: 8 });
     rig.endpoint.onClose(rig.client().get(8, 'small').link);
