@@ -84,7 +84,7 @@ test("reacts when the heap nears V8's limit, or the resident size rises close to
   expect(step()).toEqual(['young']);
 });
 
-test('lowers the ceiling by what the rest of the process takes beyond its shares, down to three quarters', () => {
+test('lowers the ceiling when the resident size nears the budget, down to three quarters', () => {
   const stepAt = (live: number, resident: number): string[] => {
     const { state, step } = rig({ live });
     state.resident = resident;
@@ -93,4 +93,16 @@ test('lowers the ceiling by what the rest of the process takes beyond its shares
   expect(stepAt(80, 170)).toEqual([]);
   expect(stepAt(80, 190)).toEqual(['young', 'all', 'short']);
   expect(stepAt(60, 1000)).toEqual(['young', 'all']);
+});
+
+test('a lowered ceiling disconnects clients, but leaves leases the planned one', () => {
+  const { state, step } = rig({ live: 70, clients: [10] });
+  state.resident = 1000;
+  expect(step()).toEqual(['young', 'all', 'short']);
+  state.live = 95;
+  expect([step(), state.clients]).toEqual([['young', 'all'], []]);
+  state.nowMs += 2000;
+  expect(step()).toEqual(['all']);
+  Object.assign(state, { live: 101, nowMs: 4000 });
+  expect(step()).toEqual(['all', 'full']);
 });

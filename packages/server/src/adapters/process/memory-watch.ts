@@ -1,14 +1,14 @@
 /**
  * Keeps the process within its memory budget. The allocator keeps freed memory, so the resident size rarely falls, and
  * says only that the budget is near. From there on, the watch bounds the main thread's heap and buffers by a ceiling.
- * The ceiling falls if the rest of the process takes more than its shares.
+ * The ceiling falls below the planned one as far as needed to keep the resident size at `HIGHEST_SHARE` of the budget.
  *
- * 1. Garbage is collected before they reach the ceiling. Close to the budget it is collected sooner.
+ * 1. Garbage is collected before that memory reaches the ceiling. Close to the budget it is collected sooner.
  * 2. If too little memory is free afterwards, memory is _short_: caches are dropped, and client queues lose their
  *    overdraft.
  * 3. If none is free, the largest consumers are disconnected.
- * 4. If there are no such consumers, memory is _full_: leaders refuse the commands that would take more
- *    (core/replication/admission/memory-guard.ts).
+ * 4. If there are no such consumers, and even the planned ceiling is exceeded, memory is _full_: leaders refuse the
+ *    commands that would take more (core/replication/admission/memory-guard.ts).
  *
  * State: the pressure, the last samples and the main thread's peak. Invariant: the watch has a timer only while memory
  * is short, or is being allocated near the budget.
@@ -34,7 +34,10 @@ const NEAR_SHARE = 0.6;
 const CRITICAL_SHARE = 0.88;
 /** The resident size, as a share of the budget, that the process may have when the main thread is at its ceiling. */
 const HIGHEST_SHARE = 0.94;
-/** The share of the ceiling that always remains, since a program that embeds the server has memory of its own. */
+/**
+ * The lowest ceiling, as a share of the planned one. The resident size also includes the memory of a program that
+ * embeds the server, which could otherwise take the whole ceiling.
+ */
 const LOWEST_CEILING_SHARE = 0.75;
 /** The share of V8's heap limit that counts as the ceiling. */
 const HEAP_CEILING_SHARE = 0.7;
@@ -62,6 +65,7 @@ export class MemoryWatch {
   /** The most that the main thread has held. The allocator has kept about as much. */
   #peakBytes = 0;
   #load = 0;
+  #isAbovePlan = false;
   /** The lowest load since the last collection, and since the last full one. */
   #leastLoad = 0;
   #liveLoad = 0;
@@ -104,6 +108,7 @@ export class MemoryWatch {
     const { bytes, limitShare } = this.#host.heapUse();
     this.#peakBytes = Math.max(bytes, this.#peakBytes);
     this.#load = Math.max(bytes / this.#ceilingBytes, limitShare / HEAP_CEILING_SHARE);
+    this.#isAbovePlan = bytes > this.#plannedCeilingBytes || limitShare > HEAP_CEILING_SHARE;
     this.#leastLoad = Math.min(this.#load, this.#leastLoad);
     this.#liveLoad = Math.min(this.#load, this.#liveLoad);
     return this.#load;
@@ -131,7 +136,7 @@ export class MemoryWatch {
       this.#pressedAtMs = nowMs;
       host.dropCaches();
       const isExhausted = load > 1 && this.pressure !== 'none';
-      this.#setPressure(isExhausted && !this.#disconnect() ? 'full' : 'short');
+      this.#setPressure(isExhausted && !this.#disconnect() && this.#isAbovePlan ? 'full' : 'short');
     } else if (nowMs - this.#pressedAtMs >= PRESSURE_MS) this.#setPressure('none');
   }
 
