@@ -33,7 +33,7 @@ export function transferMsMax(bytes: number, timeoutMs: number): number {
  * Converts a long text to bytes. A socket would hold both the text and a copy of it, and V8 does not report the copy
  * to the server's memory watch.
  */
-export function writable(text: string): string | Uint8Array {
+export function bytesIfLong(text: string): string | Uint8Array {
   return text.length > SMALL_BODY_BYTES ? Buffer.from(text) : text;
 }
 
@@ -69,7 +69,7 @@ export class Downloads {
     if (status !== 204 && status !== 304) head.push('content-length', String(bytes));
     response.writeHead(status, head);
     if (!request.complete && hasBody(request)) linger(request, response, body);
-    else if (typeof body === 'string') response.end(writable(body));
+    else if (typeof body === 'string') response.end(bytesIfLong(body));
     // Node.js sends a string in one buffer with the head, and bytes in a second one.
     else if (body !== undefined && bytes <= JOINED_BYTES_MAX) response.end(latin1(body), 'latin1');
     else response.end(body);
@@ -121,7 +121,7 @@ function latin1(bytes: Uint8Array): string {
 
 /** Closing a connection that is still sending resets it, and many clients would then lose the reply (RFC 9112, 9.6). */
 function linger(request: IncomingMessage, response: ServerResponse, body: Reply['body']): void {
-  response.write(body ?? '');
+  response.write(typeof body === 'object' ? body : bytesIfLong(body ?? ''));
   const deadline = setTimeout(() => response.destroy(), LINGER_MS);
   response.once('close', () => clearTimeout(deadline));
   request.once('end', () => response.end()).resume();

@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import type { Settings } from '@kvorum/common';
 import { Holdings } from '@kvorum/common/internal';
-import { transferMsMax, writable } from './downloads.ts';
+import { bytesIfLong, transferMsMax } from './downloads.ts';
 import { HttpError } from './errors.ts';
 import { commonHeaders } from './reply.ts';
 import type { Call } from './route.ts';
@@ -119,7 +119,7 @@ export class EventStreams {
         if (bytes >= LARGE_EVENT_BYTES) await (this.#lastTurn = this.#lastTurn.then(() => setImmediate()));
         while (!this.#makeRoom(call, bytes)) await new Promise<void>((wake) => this.#waiters.push(wake));
         if (signal.aborted) return;
-        if (!response.write(writable(formatEvent(build())))) await this.#drain(call);
+        if (!response.write(bytesIfLong(formatEvent(build())))) await this.#drain(call);
         account.heldBytes = 0;
         isIdle = true;
       }

@@ -107,7 +107,7 @@ function fill(block: BlockWriter, run: RecordRun, rest: Iterator<RecordSpan>, en
 
 /**
  * Holds the blocks of a commit that exceeds the shared memory. The memory of each returns to the system once the block
- * is read. The allocator would keep it for this thread, beside the main thread's peak.
+ * is read. An ordinary buffer would stay resident, because the allocator keeps each thread's freed memory.
  */
 export class RecordReceiver {
   readonly #staged: PageBuffer[] = [];

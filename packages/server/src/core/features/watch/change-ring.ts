@@ -60,7 +60,7 @@ export interface KeyVisitor {
 export class ChangeRing implements ChangeSink {
   readonly #onReset: () => void;
   readonly #expiries: ChangeRing | undefined;
-  /** A record's _slot_ is its distance from the beginning of the first page. */
+  /** The records, oldest first. A record's _slot_ is its distance from the beginning of the first page. */
   readonly #pages: Page[] = [];
   /** The slot of `start`. */
   #head = 0;
