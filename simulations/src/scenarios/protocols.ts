@@ -41,6 +41,9 @@ function registersOf(name: string, protocol: string): Scenario[] {
   ];
 }
 
+/** How long the load on a broadcast protocol continues after the faults have healed. */
+const HEALED_MS = 5000;
+
 /** A broadcast protocol needs every member for every write, so its scenario has only transient faults. */
 function broadcastOf(protocol: string): Scenario {
   return {
@@ -53,6 +56,8 @@ function broadcastOf(protocol: string): Scenario {
     mixed: true,
     run(run) {
       strikeAtRandom(run, passingStrikes, contendedLoad);
+      // One member may have been down throughout, so that nothing was written yet.
+      run.world.runFor(HEALED_MS);
       run.finish({ okShareMin: 0.05, faultyShareMin: 0, okRateMin: 0.15 });
     },
   };
