@@ -16,7 +16,7 @@ import { openVisits } from './soak/visits.js';
 
 const flags = benchmark('soak', 'Measures whether memory, descriptors, files and CPU time level off under churn.')
   .option('--minutes <n>', `of load; a verdict needs ${MINUTES_MIN}`, positiveInteger, 60)
-  .option('--rate <n>', 'visits per second', positiveInteger, 5)
+  .option('--rate <n>', 'visits per second', positiveInteger, 10)
   .option('--partitions <n>', 'of the cluster; several add two-phase commit', positiveInteger, 1)
   .option('--default-settings', 'do not scale the memory budget and the history down')
   .parse()
