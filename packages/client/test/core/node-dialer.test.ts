@@ -54,7 +54,7 @@ function rig() {
   direct.pop()?.answerAs({ clusterId: 'ours', node: 1 });
   events.length = 0;
   const dial = () => nodes.dial(advertised, handlers);
-  return { clock, direct, relayed, events, dial, connection: dial() };
+  return { clock, direct, relayed, events, host, dial, connection: dial() };
 }
 
 it('uses no relay when the address works', () => {
@@ -74,6 +74,15 @@ it.each([
   for (const attempt of relayed) attempt.answerAs(identity);
   expect(events).toEqual([reason]);
   expect([...direct, ...relayed].map(({ closedWith }) => closedWith)).toEqual(Array(5).fill(reason));
+});
+
+it('opens no connection to another cluster if a new layout drops the address during the dial', () => {
+  const { direct, relayed, events, host } = rig();
+  host.layout = () => ({ ...layout, epoch: 2, nodes: [] });
+  const stranger = { clusterId: 'theirs', node: 2 };
+  direct[0]?.answerAs(stranger);
+  for (const attempt of relayed) attempt.answerAs(stranger);
+  expect(events).toEqual(['expected n2 of cluster ours, but reached cluster theirs']);
 });
 
 it('asks a server for its identity if the handshake has none', () => {

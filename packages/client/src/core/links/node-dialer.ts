@@ -102,6 +102,8 @@ export class NodeDialer implements Dialer {
 
   #directPath(address: Address, dialled: Dialled): Paths['direct'] {
     const { clock, dialer, timings } = this.#ports;
+    // A new layout may drop the address during the dial, while requests for its node still wait for the connection.
+    const target = this.#expectedAt(address);
     return ({ onOpen, onFrame, onProgress, onClose }) => {
       const startMs = clock.monotonicMs();
       let isAnswered = false;
@@ -110,7 +112,7 @@ export class NodeDialer implements Dialer {
         onOpen: (identity) => {
           isAnswered = true;
           this.#noteRelay({ address, connectMs: clock.monotonicMs() - startMs }, identity);
-          const mismatch = mismatchOf(identity, this.#expectedAt(address));
+          const mismatch = mismatchOf(identity, this.#expectedAt(address) ?? target);
           dialled.isSilent = false;
           dialled.isWrong = mismatch !== undefined;
           onOpen(identity, mismatch);
