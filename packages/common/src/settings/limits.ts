@@ -148,9 +148,12 @@ export const defaultLimits = {
    * quarter of it.
    */
   readBytesPerNodeMax: 128 * 1024 * 1024,
-  /** Read requests that a node has in progress. Further ones are deferred, except the first of each connection. */
+  /**
+   * Read requests that a node has in progress. Further ones are deferred, except the first of each connection and those
+   * of a client below its share.
+   */
   startedReadsPerNodeMax: 32_768,
-  /** Deferred read requests of a node. Further ones are refused as `busy`, except the first of each connection. */
+  /** Deferred read requests of a node. Further ones are refused as `busy`, with the same exceptions. */
   deferredReadsPerNodeMax: 32_768,
   /**
    * Partly received frames of all clients. Beyond this, the server closes a sender of the client that holds the most.
