@@ -5,12 +5,16 @@
 import { getHeapCodeStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
+// One context serves all measurements, because a new one for each would raise the server's RSS by megabytes.
+setFlagsFromString('--expose-gc');
+const gc = runInNewContext('gc');
+
 process.on('message', (message) => {
   if (message !== 'live-heap') return;
   const before = process.cpuUsage();
-  setFlagsFromString('--expose-gc');
   // The second collection waits until the first has freed its buffers.
-  runInNewContext('gc(); gc()');
+  gc();
+  gc();
   const { heapUsed, external } = process.memoryUsage();
   const code = getHeapCodeStatistics();
   const codeBytes = code.code_and_metadata_size + code.bytecode_and_metadata_size;
