@@ -161,34 +161,39 @@ describe('a bucket in several partitions', () => {
     await expect(users.create('first', user('a'))).rejects.toMatchObject(refusal('already-exists'));
   });
 
-  it('refuses a value whose holder is repaired, and loses its entry again, during the settling', async () => {
-    const users = client.bucket('raced', { indexes: { email: indexes.email } });
+  // The settling reads the marks in two passes.
+  it.each([1, 2])('refuses a value whose holder is repaired, and loses its entry again in pass %i', async (pass) => {
+    const options = { indexes: { email: indexes.email } };
+    const name = `raced${pass}`;
+    const users = client.bucket(name, options);
     await users.put('first', {});
-    const entry = 'raced#index#uemail,sa,';
+    const entry = `${name}#index#uemail,sa,`;
     const groupOf = (key: string) => groupOfKey(client.context().core.layout, Buffer.from(key));
-    const holder = ['a', 'b', 'c', 'd'].find((key) => groupOf(`raced/${key}`) !== groupOf(entry))!;
-    await client.bucket('raced').put(holder, user('a'));
+    const holder = ['a', 'b', 'c', 'd'].find((key) => groupOf(`${name}/${key}`) !== groupOf(entry))!;
+    await client.bucket(name).put(holder, user('a'));
 
     await using claimant = await cluster.connect();
     const context = claimant.context();
     const submit = context.submit.bind(context);
     const early: Promise<unknown>[] = [];
-    let race: Promise<unknown> | undefined;
-    const repairAndDestroy = async () => {
+    let passes = 0;
+    const race = async () => {
+      passes += 1;
+      if (passes > pass) return;
       // The entry's group answers for the entry and for its marks before the holder's group does.
-      await expect.poll(() => early.length).toBe(2);
+      await expect.poll(() => early.length).toBe(1 + passes);
       await Promise.all(early);
-      await users.touch(holder, HOUR_MS);
-      expect((await client.delete(entry)).existed).toBe(true);
+      if (passes === 1) await users.touch(holder, HOUR_MS);
+      if (passes === pass) expect((await client.delete(entry)).existed).toBe(true);
     };
-    context.submit = async (operation, options, level, address) => {
+    context.submit = async (operation, callOptions, level, address) => {
       const group = address?.group;
-      if (operation.type === 'index-marks' && group === groupOf(`raced/${holder}`)) await (race ??= repairAndDestroy());
-      const reply = submit(operation, options, level, address);
+      if (operation.type === 'index-marks' && group === groupOf(`${name}/${holder}`)) await race();
+      const reply = submit(operation, callOptions, level, address);
       if (operation.type.startsWith('index-') && group === groupOf(entry)) early.push(reply);
       return reply;
     };
-    const claim = claimant.bucket('raced', { indexes: { email: indexes.email } }).create('ben', user('a'));
+    const claim = claimant.bucket(name, options).create('ben', user('a'));
     await expect(claim).rejects.toMatchObject(taken('ben', holder));
   });
 

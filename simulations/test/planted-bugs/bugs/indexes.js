@@ -69,11 +69,12 @@ export const indexBugs = [
     'add(before, false);',
     ';',
   ]),
-  mutant('index-given-entry-unmarked', 'Rule 5: an uncovered put of an entry marks no record.', chaos('damage'), [
-    'IndexRules.#handoversOf',
-    'add(after, true);',
-    ';',
-  ]),
+  mutant(
+    'index-given-entry-unmarked',
+    'Rule 5: an uncovered put of an entry marks no record.',
+    scripted('marks its holders: 2'),
+    ['IndexRules.#handoversOf', 'add(after, true);', ';'],
+  ),
   mutant(
     'index-given-entry-unlisted',
     "Rules 4 and 5: an entry that needs no mark does not join its record's list.",
@@ -146,7 +147,7 @@ export const indexBugs = [
     'A claim relies on its first read of the entry, although a newer mark has come.',
     {
       file: 'packages/client/test/indexes/covering-writes.ci.test.ts',
-      title: 'refuses a value whose holder is repaired, and loses its entry again, during the settling',
+      title: 'refuses a value whose holder is repaired, and loses its entry again in pass 2',
     },
     ['LookUp.catchUpDuring', '!this.#hasMetNewMarks', 'true'],
   ),

@@ -194,6 +194,8 @@ describe('a registration whose marker is gone', () => {
 
   it.each([1, 4])('ends in all %i partitions, with its lists, marks and orphans', (partitions) => {
     const rig = filled(partitions);
+    // The other partitions look for the marker once. After that, only the marker's partition can notice its loss.
+    rig.drain();
     rig.write([step.put('b/unaware', 'v'), step.delete('b/r0'), step.delete('b/r1'), step.delete(MARKER)]);
     rig.drain();
     expect(rig.backlog).toEqual({ marks: 0, orphans: 0, registrations: 0 });
