@@ -69,7 +69,7 @@ export const defaultTimings = {
   aloneRoundsMax: 20,
   /** The rounds that a candidate has to win its election. The first may end just after the election began. */
   roundsToLead: 2,
-  /** After this many rounds without an acknowledgement, a leader treats the entries that it sent as lost. */
+  /** The fewest rounds without an acknowledgement after which a leader treats the entries that it sent as lost. */
   stalledAcceptRoundsMax: 3,
   /** A Raft leader steps down after this many rounds without a quorum (CheckQuorum: Ongaro, 2014, section 6.2). */
   quorumLostRoundsMax: 2,

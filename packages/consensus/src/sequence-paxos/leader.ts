@@ -23,6 +23,7 @@ import { majorityOf, sortDescending } from '../quorum.ts';
 import type { Refusal } from '../replicated-log.ts';
 import type { ReplicaState } from './replica-state.ts';
 import type { RoleDependencies } from './role.ts';
+import { StallTimeout } from './stall-timeout.ts';
 import type { PersistReceipt, SequencePaxosTypes } from './types.ts';
 
 type MessageOf<T extends Message['type']> = Extract<Message, { type: T }>;
@@ -90,6 +91,7 @@ export class Leader {
   readonly #limits: LogLimits;
   readonly #majority: number;
   readonly #reads: ReadRounds;
+  readonly #stallTimeouts = new Map<NodeId, StallTimeout>();
   /** The member to transfer leadership to at the end of this step. */
   #successor: NodeId | undefined;
   #phase: Phase = { type: 'preparing', promises: new Map() };
@@ -380,6 +382,7 @@ export class Leader {
 
   onAccepted(from: NodeId, message: MessageOf<'accepted'>): void {
     const member = this.#progressOf(from);
+    if (member?.stage === 'preparing') this.#stallTimeoutOf(from).onLateAnswer();
     if (!sameBallot(message.ballot, this.ballot) || member?.stage !== 'accepting') return;
     // The log only grows within a ballot, so no member can have accepted more.
     if (message.acceptedIndex > this.#state.log.length) return;
@@ -456,10 +459,13 @@ export class Leader {
     for (const [member, progress] of this.#phase.progress) {
       if (delayed?.has(member) === true) continue;
       if (progress.stage === 'accepting') {
+        const timeout = this.#stallTimeoutOf(member);
+        if (progress.stalledRounds === 0 && progress.acceptedIndex > progress.acceptedAtRound) timeout.onPromptRound();
         countStalledRounds(progress);
-        // Accepts that stay unanswered for this long must have been lost.
-        const isStalled = progress.stalledRounds >= this.#limits.stalledAcceptRoundsMax;
+        // Accepts that stay unanswered for this long have probably been lost.
+        const isStalled = progress.stalledRounds >= timeout.rounds;
         if (!isStalled) continue;
+        timeout.onExpired();
         mark('replicate-stalled');
       }
       this.#prepareAgain(member);
@@ -552,6 +558,12 @@ export class Leader {
   stepDown(): void {
     this.#refuseReads('not-leader');
     if (this.accepting) this.#outbox.emit({ type: 'stepped-down', term: this.ballot });
+  }
+
+  #stallTimeoutOf(member: NodeId): StallTimeout {
+    const timeout = this.#stallTimeouts.get(member) ?? new StallTimeout(this.#limits.stalledAcceptRoundsMax);
+    this.#stallTimeouts.set(member, timeout);
+    return timeout;
   }
 
   #progressOf(id: NodeId): Progress | undefined {

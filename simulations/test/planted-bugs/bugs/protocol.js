@@ -347,7 +347,7 @@ export const protocolBugs = [
     edits: [
       {
         at: 'Leader.onHeartbeatRound',
-        find: 'progress.stalledRounds >= this.#limits.stalledAcceptRoundsMax',
+        find: 'progress.stalledRounds >= timeout.rounds',
         replace: 'false',
       },
     ],
