@@ -154,6 +154,7 @@ export class Retries {
     const { link } = task;
     if (link === undefined) return;
     task.maybeApplied ||= task.attempt?.sent === true;
+    if (task.freshness === undefined) link.onTimedOut(task.attemptEndsMs - task.attemptStartMs);
     task.attempt?.cancel();
     task.attempt = undefined;
     task.attemptEndsMs = Infinity;

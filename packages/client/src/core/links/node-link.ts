@@ -22,6 +22,7 @@ import type {
   Request,
   RequestBody,
 } from '@kvorum/common';
+import { BackOff } from './back-off.ts';
 import { LinkProgress } from './link-progress.ts';
 import { needsNewerLayout, versionRefusal } from './version-check.ts';
 import type { ClientTimings } from '../timings.ts';
@@ -139,6 +140,7 @@ export class NodeLink {
   #unansweredSinceMs: number | undefined;
   /** The node's usual latency as a leader. One request at a time is sampled, from the moment that it is sent. */
   readonly #usual = new SmoothedTime(0);
+  readonly #backOff = new BackOff();
   /** How long the last connection took to open. It serves as an estimate of the round-trip time. */
   #connectMs = 0;
   #measured: { readonly id: number; readonly askedMs: number } | undefined;
@@ -207,7 +209,13 @@ export class NodeLink {
 
   /** How long to wait for a reply before trying another node. Some requests take three consecutive round trips. */
   get patienceMs(): number {
-    return Math.max(this.#timings.attemptTimeoutMs, 2 * this.#usual.longestMs, 4 * this.#expectedConnectMs);
+    const usualMs = Math.max(this.#timings.attemptTimeoutMs, 2 * this.#usual.longestMs, 4 * this.#expectedConnectMs);
+    return Math.max(usualMs, this.#backOff.timeoutMs(this.#clock.monotonicMs()));
+  }
+
+  /** Records that a request to this node as a leader was given up after this time. @internal */
+  onTimedOut(waitedMs: number): void {
+    this.#backOff.onTimedOut(waitedMs, this.#clock.monotonicMs());
   }
 
   /** Whether a dial has exceeded the connect timeout, and may still open. */
@@ -324,7 +332,9 @@ export class NodeLink {
   /** Closes an open connection on which the node has stopped answering. */
   suspect(): void {
     // A dial has a timeout of its own.
-    if (this.#open) this.#fail('timed out');
+    if (!this.#open) return;
+    if (this.groupsWaiting.size > 0) this.onTimedOut(this.patienceMs);
+    this.#fail('timed out');
   }
 
   /**
