@@ -3,7 +3,8 @@
  *
  * State: the ports that were chosen. Invariant: no port is chosen twice, even while its server is not listening.
  */
-import { createServer } from 'node:net';
+import type { AddressInfo } from 'node:net';
+import { connect, createServer } from 'node:net';
 
 export const HOST = '127.0.0.1';
 export const PORT_MAX = 65535;
@@ -45,14 +46,20 @@ export class PortChooser {
   }
 }
 
-/** The port if it can be listened on. */
-function tryPort(port: number): Promise<number | undefined> {
+/**
+ * Returns the port if it can be listened on. The probe leaves a closed connection on the port, in the state TIME_WAIT.
+ * For a minute, Linux then gives the port only to a program that asks for it by number.
+ */
+function tryPort(wanted: number): Promise<number | undefined> {
   return new Promise((resolve) => {
-    const server = createServer();
+    const server = createServer((accepted) => accepted.destroy());
     server.once('error', () => resolve(undefined));
-    server.listen({ host: HOST, port, exclusive: true }, () => {
-      const address = server.address();
-      server.close(() => resolve(typeof address === 'object' ? address?.port : undefined));
+    server.listen({ host: HOST, port: wanted, exclusive: true }, () => {
+      const { port } = server.address() as AddressInfo;
+      connect(port, HOST)
+        .on('error', () => undefined)
+        .on('close', () => server.close(() => resolve(port)))
+        .resume();
     });
   });
 }

@@ -21,3 +21,14 @@ it('keeps an exact port that is taken, and replaces a preferred one', async () =
   expect(await new PortChooser().preferably(port, 1)).not.toContain(port);
   expect(await new PortChooser().preferably(PORT_MAX + 1, 1)).not.toContain(PORT_MAX + 1);
 });
+
+it.runIf(process.platform === 'linux')('keeps the system from giving a chosen port to another listener', async () => {
+  const chooser = new PortChooser();
+  const chosen = new Set<number>();
+  while (chosen.size < 200) chosen.add(await chooser.any());
+  for (let count = 0; count < 1000; count += 1) {
+    await using other = createServer().listen(0, HOST);
+    await once(other, 'listening');
+    expect(chosen).not.toContain((other.address() as AddressInfo).port);
+  }
+});
