@@ -23,7 +23,7 @@ import { StoredBucket } from './stored-bucket.ts';
 import type { User } from './users.ts';
 import { KEYS, VALUES } from './users.ts';
 import type { Write } from './writes.ts';
-import { put, rebuild, reindex } from './writes.ts';
+import { build, put, rebuild, reindex } from './writes.ts';
 
 const STRIKES: readonly Strike[] = [
   'crash',
@@ -180,6 +180,9 @@ export class Round {
     this.#avoidsDuplicates = !isMigration;
     if (founder !== 'covering')
       await this.#time.until(this.#write(this.#start(isMigration ? 'knows-tags' : 'covering'), reindex));
+    // An unaware writer that swaps two records can cause a duplicate after all.
+    if (!isMigration && this.#guarantees.writes.some(({ write, error }) => write === reindex && error !== undefined))
+      await this.#time.until(this.#write(this.#start('covering'), build));
     for (let waitedMs = 0; waitedMs < REST_MS_MAX && this.#verifiedMs === Infinity; waitedMs += STEP_MS)
       await this.#time.pass(STEP_MS);
     if (this.#verifiedMs === Infinity) this.#complaints.push('the indexes never got verified');

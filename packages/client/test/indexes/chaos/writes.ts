@@ -135,19 +135,29 @@ export const revertPrefix: Write = {
 
 export const reindex: Write = { name: 'reindex', changes: none, run: ({ users }) => users.reindex() };
 
-/** Drops an index and builds it again. It deletes the duplicates that would keep a unique index unbuilt. */
-export const rebuild: Write = {
-  name: 'drop and rebuild',
+/** Builds the indexes. It deletes the duplicates that would keep a unique index unbuilt. */
+export const build: Write = {
+  name: 'build',
   changes: all,
-  run: async ({ client, users, random }) => {
-    await client.bucket(users.name, { indexes: {} }).reindex({ drop: [random.pick(INDEX_NAMES)] });
-    await sleep(random.int(0, 50));
+  run: async ({ users }) => {
     for (;;) {
       const outcome = await users.reindex().catch((error: unknown) => error);
       if (!(outcome instanceof Error)) return;
       if (!(outcome instanceof UniqueViolationError)) throw outcome;
       for (const { key } of outcome.duplicates) await users.delete(key);
     }
+  },
+};
+
+/** Drops an index and builds it again. */
+export const rebuild: Write = {
+  name: 'drop and rebuild',
+  changes: all,
+  run: async (given) => {
+    const { client, users, random } = given;
+    await client.bucket(users.name, { indexes: {} }).reindex({ drop: [random.pick(INDEX_NAMES)] });
+    await sleep(random.int(0, 50));
+    await build.run(given);
   },
 };
 
