@@ -119,9 +119,11 @@ const strokes: readonly Stroke[] = [
     nemesis.slowDisk(away, random.int(1, 200));
     const moment = random.chance(0.7) ? random.pick(snapshotPoints) : undefined;
     const afterMs = random.pick([0, 0, random.int(1, 20)]);
-    if (moment !== undefined && needsSnapshot) nemesis.crashAt(away, moment, afterMs);
+    const isAimed = moment !== undefined && needsSnapshot;
+    if (isAimed) nemesis.crashAt(away, moment, afterMs);
     world.start(away);
-    world.runUntil(() => world.node(away) === undefined, 2 * MOMENT_MS_MAX);
+    // On the slowest disk, a snapshot takes seconds to reach its end.
+    world.runUntil(() => world.node(away) === undefined, (isAimed ? 8 : 2) * MOMENT_MS_MAX);
     if (random.chance(0.5)) nemesis.isolate(leader);
     world.start(away);
     world.runFor(random.int(0, 400));
