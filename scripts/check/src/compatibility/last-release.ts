@@ -18,6 +18,11 @@ export const LEFT_OUT: readonly LeftOut[] = [
     reason: 'The test imports a constant from a file whose own imports are gone.',
   },
   {
+    file: 'packages/client/test/indexes/reindex.ci.test.ts',
+    literal: 'repairs what other programs have written, deleted and touched',
+    reason: "The servers now delete a deleted record's entry, so it is a race whether `reindex` counts that entry.",
+  },
+  {
     file: 'packages/cli/test/deprecated-entry.test.ts',
     literal: '@kvorum/client/cli runs scripts and commands',
     reason: 'The entry point is gone.',
