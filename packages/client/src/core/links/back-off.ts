@@ -19,9 +19,11 @@ export class BackOff {
     return nowMs < this.#untilMs ? this.#timeoutMs : 0;
   }
 
-  /** Records that a wait with this timeout has ended without a reply. Waits that end together count as one. */
-  onTimedOut(timeoutMs: number, nowMs: number): void {
-    this.#timeoutMs = Math.max(this.timeoutMs(nowMs), Math.min(2 * timeoutMs, TIMEOUT_MS_MAX));
-    this.#untilMs = nowMs + LIFETIME_FACTOR * this.#timeoutMs;
+  /** Records a wait that has ended without a reply. The timeout becomes at least twice as long. */
+  onWaited(waitedMs: number, nowMs: number): void {
+    const timeoutMs = Math.min(2 * waitedMs, TIMEOUT_MS_MAX);
+    if (timeoutMs < this.timeoutMs(nowMs)) return;
+    this.#timeoutMs = timeoutMs;
+    this.#untilMs = nowMs + LIFETIME_FACTOR * timeoutMs;
   }
 }

@@ -213,9 +213,9 @@ export class NodeLink {
     return Math.max(usualMs, this.#backOff.timeoutMs(this.#clock.monotonicMs()));
   }
 
-  /** Records that a request to this node as a leader was given up after this time. @internal */
-  onTimedOut(waitedMs: number): void {
-    this.#backOff.onTimedOut(waitedMs, this.#clock.monotonicMs());
+  /** Lengthens the timeout, because a request to this node has waited this long in vain. @internal */
+  backOff(waitedMs: number): void {
+    this.#backOff.onWaited(waitedMs, this.#clock.monotonicMs());
   }
 
   /** Whether a dial has exceeded the connect timeout, and may still open. */
@@ -332,9 +332,7 @@ export class NodeLink {
   /** Closes an open connection on which the node has stopped answering. */
   suspect(): void {
     // A dial has a timeout of its own.
-    if (!this.#open) return;
-    if (this.groupsWaiting.size > 0) this.onTimedOut(this.patienceMs);
-    this.#fail('timed out');
+    if (this.#open) this.#fail('timed out');
   }
 
   /**
