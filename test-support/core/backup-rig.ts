@@ -115,8 +115,11 @@ export class BackupRig {
   }
 
   slowDisk(node: number, syncMs: number): void {
-    for (const commits of this.cluster.server(node).commits)
-      commits.later = (finish) => void this.cluster.clock.setTimer(syncMs, finish);
+    const server = this.cluster.server(node);
+    const { running } = server;
+    for (const commits of server.commits)
+      commits.later = (finish) =>
+        void this.cluster.clock.setTimer(syncMs, () => server.running === running && finish());
   }
 
   kill(node: number): void {

@@ -1,12 +1,34 @@
 /** A cluster whose syncs suddenly take longer than the leader waits for its followers, and a client for its leader. */
 import { BackupRig } from '@kvorum/test-support/core/backup-rig';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
-it.each([400, 600, 1000, 1500])('writes succeed once each when every disk begins to sync in %i ms', async (syncMs) => {
-  const rig = await BackupRig.start(1);
-  rig.startWriting();
-  for (const node of [1, 2, 3]) rig.slowDisk(node, syncMs);
-  await rig.wait(rig.sleep(3000));
-  for (const value of [1n, 2n, 3n])
-    expect(await rig.wait(rig.client.add('count', 1n, { timeoutMs: 10_000 }))).toMatchObject({ value });
+describe.each([400, 1000, 1500])('when every disk begins to sync in %i ms', (syncMs) => {
+  async function slowRig(): Promise<BackupRig> {
+    const rig = await BackupRig.start(1);
+    rig.startWriting();
+    for (const node of [1, 2, 3]) rig.slowDisk(node, syncMs);
+    await rig.wait(rig.sleep(3000));
+    return rig;
+  }
+
+  async function expectCounts(rig: BackupRig, client: BackupRig['client'], timeoutMs: number): Promise<void> {
+    for (const value of [1n, 2n, 3n])
+      expect(await rig.wait(client.add('count', 1n, { timeoutMs }))).toMatchObject({ value });
+  }
+
+  it('a client writes', async () => {
+    const rig = await slowRig();
+    await expectCounts(rig, rig.client, 10_000);
+  });
+
+  it('a new client opens a session and writes', async () => {
+    const rig = await slowRig();
+    await expectCounts(rig, rig.connect(), 20_000);
+  });
+
+  it('a new leader is elected, and a client writes', async () => {
+    const rig = await slowRig();
+    rig.kill([1, 2, 3].find((node) => rig.cluster.server(node).node.group(1)?.serves)!);
+    await expectCounts(rig, rig.client, 30_000);
+  });
 });

@@ -382,7 +382,7 @@ export class Leader {
 
   onAccepted(from: NodeId, message: MessageOf<'accepted'>): void {
     const member = this.#progressOf(from);
-    if (member?.stage === 'preparing') this.#stallTimeoutOf(from).onLateAnswer();
+    if (member?.stage === 'preparing') this.#stallTimeouts.get(from)?.onLateAnswer();
     if (!sameBallot(message.ballot, this.ballot) || member?.stage !== 'accepting') return;
     // The log only grows within a ballot, so no member can have accepted more.
     if (message.acceptedIndex > this.#state.log.length) return;
@@ -417,6 +417,8 @@ export class Leader {
   }
 
   onPrepareRequest(from: NodeId): void {
+    // The member has restarted or lost a message, so its silence is no sign of a slow disk.
+    this.#stallTimeouts.delete(from);
     const member = this.#progressOf(from);
     // The leader ignores the request, which has probably crossed the accept-sync in flight. If the accept-sync was lost
     // instead, the member stalls and then gets a new prepare.

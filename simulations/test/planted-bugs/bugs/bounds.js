@@ -207,7 +207,7 @@ export const boundBugs = [
     'got a definite result',
     'client',
     {
-      at: 'NodeLink.patienceMs',
+      at: 'NodeLink.usualPatienceMs',
       find: 'Math.max(this.#timings.attemptTimeoutMs, 2 * this.#usual.longestMs, 4 * this.#expectedConnectMs)',
       replace: 'this.#timings.attemptTimeoutMs',
     },

@@ -61,7 +61,7 @@ export class Retries {
 
   onLost(task: Task, channel: GroupChannel, node: NodeId, answer: Extract<Answer, { type: 'lost' }>): void {
     task.maybeApplied ||= answer.sent;
-    if (answer.sent) this.#backOff(task);
+    if (answer.sent) this.#noteUnanswered(task);
     channel.lost(node, answer.successor);
     this.retry(task, channel, answer.reason);
   }
@@ -155,7 +155,7 @@ export class Retries {
     const { link } = task;
     if (link === undefined) return;
     task.maybeApplied ||= task.attempt?.sent === true;
-    if (task.attempt?.sent === true) this.#backOff(task);
+    if (task.attempt?.sent === true) this.#noteUnanswered(task);
     task.attempt?.cancel();
     task.attempt = undefined;
     task.attemptEndsMs = Infinity;
@@ -164,14 +164,9 @@ export class Retries {
     this.retry(task, channel, `${formatAddress(link.address)}: request timed out`);
   }
 
-  /**
-   * Lengthens the timeout of the leader that has left this attempt unanswered. A task's first timeout does not count,
-   * because its usual cause is a dead connection, which must be noticed as soon the next time.
-   */
-  #backOff({ link, freshness, startMs, attemptStartMs }: Task): void {
-    const { clock, timings } = this.#ports;
-    const hasTimedOutBefore = attemptStartMs - startMs >= timings.attemptTimeoutMs;
-    if (hasTimedOutBefore && freshness === undefined) link?.backOff(clock.monotonicMs() - attemptStartMs);
+  #noteUnanswered({ link, place, attemptStartMs }: Task): void {
+    // Only a write has a place in a session.
+    if (place !== undefined) link?.onWriteUnanswered(attemptStartMs);
   }
 
   /**

@@ -209,13 +209,25 @@ export class NodeLink {
 
   /** How long to wait for a reply before trying another node. Some requests take three consecutive round trips. */
   get patienceMs(): number {
-    const usualMs = Math.max(this.#timings.attemptTimeoutMs, 2 * this.#usual.longestMs, 4 * this.#expectedConnectMs);
-    return Math.max(usualMs, this.#backOff.timeoutMs(this.#clock.monotonicMs()));
+    return Math.max(this.usualPatienceMs, this.#backOff.timeoutMs(this.#clock.monotonicMs()));
   }
 
-  /** Lengthens the timeout, because a request to this node has waited this long in vain. @internal */
-  backOff(waitedMs: number): void {
-    this.#backOff.onWaited(waitedMs, this.#clock.monotonicMs());
+  /** Like `patienceMs`, for requests that wait for no commit. @internal */
+  get usualPatienceMs(): number {
+    return Math.max(this.#timings.attemptTimeoutMs, 2 * this.#usual.longestMs, 4 * this.#expectedConnectMs);
+  }
+
+  /** Records that an attempt at a write, which began at `startMs`, has ended without a reply. @internal */
+  onWriteUnanswered(startMs: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    // The client itself may have been paused.
+    const waitedMs = Math.min(nowMs - startMs, this.patienceMs);
+    if (waitedMs >= this.#timings.attemptTimeoutMs) this.#backOff.onTimedOut(startMs, waitedMs, nowMs);
+  }
+
+  /** Records the results of a write. Those of a retry may have needed no commit. @internal */
+  onWriteAnswered(startMs: number, isRetry: boolean): void {
+    this.#backOff.onAnswered(!isRetry && this.#clock.monotonicMs() - startMs < this.#timings.attemptTimeoutMs);
   }
 
   /** Whether a dial has exceeded the connect timeout, and may still open. */

@@ -47,6 +47,7 @@ export class SessionOpener {
       return;
     }
     const idle = new Stopwatch(clock);
+    const startMs = clock.monotonicMs();
     let settled = false;
     const settle = (answer: Answer): void => {
       if (settled) return;
@@ -65,6 +66,7 @@ export class SessionOpener {
         again(body.message, body.leader);
         return;
       }
+      if (answer.type === 'lost' && answer.sent) target.link.onWriteUnanswered(startMs);
       channel.lost(target.node, answer.type === 'lost' ? answer.successor : undefined);
       again(
         body?.type === 'refused'

@@ -26,7 +26,7 @@ export function routedHost(ports: ClientPorts, routes: Routes, channels: Channel
     refreshLayout: () => routes.refresh(),
     leaderOf: (group) => channels.leaderOf(group),
     isReachable: (node) => routes.isReachable(node),
-    attemptTimeoutMs: (node) => routes.reader(node).link.patienceMs,
+    attemptTimeoutMs: (node) => routes.reader(node).link.usualPatienceMs,
     advancedMs: (node) => routes.reader(node).link.advancedMs(),
     linkOf: (node) => routes.reader(node).link,
     checkConnection: (node) => routes.checkConnection(node),
