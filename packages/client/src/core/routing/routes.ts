@@ -192,12 +192,14 @@ export class Routes {
     return members.map((node) => this.reader(node)).filter(({ link }) => link !== asked);
   }
 
-  /** Returns a reachable member other than `asked`; undefined if there is none. */
+  /** Returns a reachable member other than `asked`, if possible one that is not overdue; undefined if there is none. */
   otherReaderOf(channel: Pick<GroupChannel, 'group'>, asked: NodeLink | undefined): Target | undefined {
     const members = this.otherMembersOf(channel, asked);
     for (const { link } of members) link.probe();
     const others = members.filter(({ link, node }) => link.trouble === undefined && !this.detours.has(node));
-    return others[this.#ports.random.nextUint32() % others.length];
+    const responsive = others.filter(({ link }) => !link.isOverdue);
+    const choices = responsive.length > 0 ? responsive : others;
+    return choices[this.#ports.random.nextUint32() % choices.length];
   }
 
   /** Returns the target for a read from `node`, reachable or not. */
