@@ -1,16 +1,16 @@
 import { expect, it } from 'vitest';
 import { BackOff } from '../../src/core/links/back-off.ts';
 
-function timeoutAfter(backOff: BackOff, startMs: number, timeoutMs: number): number {
-  backOff.onTimedOut(startMs, timeoutMs, startMs + timeoutMs);
+function timeoutAfter(backOff: BackOff, startMs: number, timeoutMs: number, isRetry = true): number {
+  backOff.onTimedOut({ startMs, isRetry }, timeoutMs, startMs + timeoutMs);
   return backOff.timeoutMs(startMs + timeoutMs);
 }
 
-it('ignores attempts that time out together, or with an answer in between', () => {
+it('ignores attempts that time out together, with an answer in between, or in another call', () => {
   const backOff = new BackOff();
   expect([timeoutAfter(backOff, 0, 1000), timeoutAfter(backOff, 20, 1000)]).toEqual([0, 0]);
   backOff.onAnswered(false);
-  expect(timeoutAfter(backOff, 2000, 1000)).toBe(0);
+  expect([timeoutAfter(backOff, 2000, 1000), timeoutAfter(backOff, 4000, 1000, false)]).toEqual([0, 0]);
 });
 
 it('doubles from the second timeout on, up to a limit', () => {

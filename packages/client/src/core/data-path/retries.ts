@@ -164,9 +164,9 @@ export class Retries {
     this.retry(task, channel, `${formatAddress(link.address)}: request timed out`);
   }
 
-  #noteUnanswered({ link, place, attemptStartMs }: Task): void {
+  #noteUnanswered({ link, place, attempts, attemptStartMs }: Task): void {
     // Only a write has a place in a session.
-    if (place !== undefined) link?.onWriteUnanswered(attemptStartMs);
+    if (place !== undefined) link?.onWriteUnanswered({ startMs: attemptStartMs, isRetry: attempts > 1 });
   }
 
   /**

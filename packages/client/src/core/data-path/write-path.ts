@@ -131,7 +131,7 @@ export class WritePath {
     // Deliver results before clearing the attempt: a callback may cancel a later command, which must still count as
     // sent.
     const hasResults = answer.type === 'reply' && answer.body.type === 'results';
-    if (hasResults) task.link?.onWriteAnswered(task.attemptStartMs, task.attempts > 1);
+    if (hasResults) task.link?.onWriteAnswered({ startMs: task.attemptStartMs, isRetry: task.attempts > 1 });
     // Two-phase commit takes longer than a write without any congestion.
     if (hasResults && task.attempts === 1 && task.block !== undefined && !travelsAlone(calls[0] as Call))
       task.block.servedOver = task.link;

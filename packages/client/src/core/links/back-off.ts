@@ -5,7 +5,7 @@
  * sampled, and each would be abandoned just before its reply.
  *
  * 1. A single timeout changes nothing, because its usual cause is a dead connection, which may die again soon.
- * 2. If a later attempt times out too, and no write was answered in between, the timeout doubles.
+ * 2. If a later retry times out too, and no write was answered in between, the timeout doubles.
  * 3. So does any timeout while it is lengthened.
  * 4. It holds until a write is prompt, or for a few of its lengths, in which replies can correct the estimate.
  *
@@ -14,6 +14,12 @@
 const TIMEOUT_MS_MAX = 8000;
 /** For how many of its own lengths a timeout holds. */
 const LIFETIME_FACTOR = 4;
+
+/** One attempt at a write. @internal */
+export interface Attempt {
+  readonly startMs: number;
+  readonly isRetry: boolean;
+}
 
 export class BackOff {
   #timeoutMs = 0;
@@ -25,11 +31,12 @@ export class BackOff {
     return nowMs < this.#untilMs ? this.#timeoutMs : 0;
   }
 
-  /** Records an attempt that began at `startMs` and has exceeded `timeoutMs`. */
-  onTimedOut(startMs: number, timeoutMs: number, nowMs: number): void {
+  /** Records an attempt that has exceeded `timeoutMs`. */
+  onTimedOut({ startMs, isRetry }: Attempt, timeoutMs: number, nowMs: number): void {
     this.#firstTimedOutMs = Math.min(this.#firstTimedOutMs, nowMs);
     const lengthenedMs = this.timeoutMs(nowMs);
-    if (startMs < this.#firstTimedOutMs && lengthenedMs === 0) return;
+    const isRepeated = isRetry && startMs >= this.#firstTimedOutMs;
+    if (!isRepeated && lengthenedMs === 0) return;
     this.#timeoutMs = Math.max(lengthenedMs, Math.min(2 * timeoutMs, TIMEOUT_MS_MAX));
     this.#untilMs = nowMs + LIFETIME_FACTOR * this.#timeoutMs;
   }

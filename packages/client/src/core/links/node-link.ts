@@ -22,6 +22,7 @@ import type {
   Request,
   RequestBody,
 } from '@kvorum/common';
+import type { Attempt } from './back-off.ts';
 import { BackOff } from './back-off.ts';
 import { LinkProgress } from './link-progress.ts';
 import { needsNewerLayout, versionRefusal } from './version-check.ts';
@@ -217,16 +218,16 @@ export class NodeLink {
     return Math.max(this.#timings.attemptTimeoutMs, 2 * this.#usual.longestMs, 4 * this.#expectedConnectMs);
   }
 
-  /** Records that an attempt at a write, which began at `startMs`, has ended without a reply. @internal */
-  onWriteUnanswered(startMs: number): void {
+  /** Records that an attempt at a write has ended without a reply. @internal */
+  onWriteUnanswered(attempt: Attempt): void {
     const nowMs = this.#clock.monotonicMs();
     // The client itself may have been paused.
-    const waitedMs = Math.min(nowMs - startMs, this.patienceMs);
-    if (waitedMs >= this.#timings.attemptTimeoutMs) this.#backOff.onTimedOut(startMs, waitedMs, nowMs);
+    const waitedMs = Math.min(nowMs - attempt.startMs, this.patienceMs);
+    if (waitedMs >= this.#timings.attemptTimeoutMs) this.#backOff.onTimedOut(attempt, waitedMs, nowMs);
   }
 
   /** Records the results of a write. Those of a retry may have needed no commit. @internal */
-  onWriteAnswered(startMs: number, isRetry: boolean): void {
+  onWriteAnswered({ startMs, isRetry }: Attempt): void {
     this.#backOff.onAnswered(!isRetry && this.#clock.monotonicMs() - startMs < this.#timings.attemptTimeoutMs);
   }
 

@@ -66,7 +66,7 @@ export class SessionOpener {
         again(body.message, body.leader);
         return;
       }
-      if (answer.type === 'lost' && answer.sent) target.link.onWriteUnanswered(startMs);
+      if (answer.type === 'lost' && answer.sent) target.link.onWriteUnanswered({ startMs, isRetry: attempt > 1 });
       channel.lost(target.node, answer.type === 'lost' ? answer.successor : undefined);
       again(
         body?.type === 'refused'
