@@ -26,14 +26,15 @@ export async function serveRedis(
   const metrics = new MetricsRegistry();
   const errors: unknown[] = [];
   const announcements = { count: 0 };
+  // The one client must outlive the test.
+  const settings = settingsWith({ limits, timings: { httpIdleMs: 3_600_000, redisWaitMs } });
   const gateway = new RedisGateway({
     node: {
       layout: () => (clusterVersion === undefined ? own.layout : own.layout && { ...own.layout, clusterVersion }),
       connect: () => own,
       announceLargeRequest: () => (announcements.count += 1),
     },
-    // The one client must outlive the test.
-    settings: settingsWith({ limits, timings: { httpIdleMs: 3_600_000, redisWaitMs } }),
+    settings,
     metrics,
     release: '0.0.0',
     startThread: (program) => {
@@ -64,6 +65,8 @@ export async function serveRedis(
     own,
     port,
     metrics,
+    /** A node changes these in place while its memory is short. */
+    limits: settings.limits,
     /** The token and the resource of each refusal. */
     refused,
     /** The announcements of large requests. */

@@ -47,6 +47,8 @@ export class Connection implements Holder, Outlet, Recipient {
   #receivedBytes = 0;
   #steps: Step[] = [];
   #stepBytes = 0;
+  /** The memory of the commands and the session, without a large request. */
+  #commandBytes = 0;
   #task: Task | undefined;
   /** The most steps in a job. It shrinks when the executor has split one. */
   #window = DEPTH_MAX;
@@ -99,6 +101,12 @@ export class Connection implements Holder, Outlet, Recipient {
 
   get backlogBytes(): number {
     return this.#outbox.bytes;
+  }
+
+  /** One long value can exceed the buffers of a small budget. That must not evict its reader. */
+  get bufferedBytes(): number {
+    const { redisBufferedBytesMax } = this.#session.shared.limits;
+    return this.#commandBytes + Math.min(this.#outbox.heldBytes, redisBufferedBytesMax / 2);
   }
 
   get progressMs(): number {
@@ -251,11 +259,10 @@ export class Connection implements Holder, Outlet, Recipient {
     const session = this.#session;
     const largeBytes = this.#slot.has('large') ? this.#inputBytes() + session.multi.heldBytes : 0;
     const replyBytes = this.#outbox.heldBytes;
-    const otherBytes = this.#inputBytes() + session.heldBytes - largeBytes;
+    this.#commandBytes = this.#inputBytes() + session.heldBytes - largeBytes;
     session.shared.replyRoom.record(this, replyBytes);
-    if (session.account !== undefined) session.account.heldBytes = otherBytes + replyBytes;
-    // One long value can exceed the buffers of a small budget. That must not evict its reader.
-    session.shared.hold(this, otherBytes + Math.min(replyBytes, session.shared.limits.redisBufferedBytesMax / 2));
+    if (session.account !== undefined) session.account.heldBytes = this.#commandBytes + replyBytes;
+    session.shared.hold(this);
   }
 
   /**

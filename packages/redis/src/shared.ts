@@ -63,6 +63,8 @@ export interface Holder {
   /** The connection's resource usage; undefined before the first login. */
   readonly account: ClientAccount | undefined;
   readonly job: RunningJob | undefined;
+  /** The bytes that count against the current `redisBufferedBytesMax`. */
+  readonly bufferedBytes: number;
   evict(reason: 'memory'): void;
   checkLogin(): void;
   drain(): Promise<void>;
@@ -179,9 +181,12 @@ export class Shared {
    * Records the bytes that a connection holds. The connection must be `remove`d when it closes. This may evict the
    * largest connection of the largest holder.
    */
-  hold(holder: Holder, bytes: number): void {
-    this.#bufferedBytes += bytes - (this.connections.get(holder) ?? 0);
-    this.metrics.connections.set(this.connections.set(holder, bytes).size);
+  hold(holder: Holder): void {
+    this.#count(holder);
+    this.metrics.connections.set(this.connections.size);
+    if (this.#bufferedBytes <= this.limits.redisBufferedBytesMax) return;
+    // The limit falls while memory is short, and the other counts may date from before that.
+    for (const other of this.connections.keys()) this.#count(other);
     while (this.#bufferedBytes > this.limits.redisBufferedBytesMax) {
       const holdings = Holdings.of(this.connections, ([{ account }, held]) => [account?.holder ?? [''], held]);
       const [largest] = [...holdings.largest()].reduce((most, each) => (each[1] > most[1] ? each : most));
@@ -200,5 +205,11 @@ export class Shared {
   async close(): Promise<void> {
     clearInterval(this.#ticks);
     await Promise.all([this.#pool.close(), this.#runners.close(), this.large.close(), this.services.close()]);
+  }
+
+  #count(holder: Holder): void {
+    const bytes = holder.bufferedBytes;
+    this.#bufferedBytes += bytes - (this.connections.get(holder) ?? 0);
+    this.connections.set(holder, bytes);
   }
 }

@@ -1,4 +1,5 @@
 /** Large replies wait for room in the gateway's buffers. */
+import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { KvorumError, settingsWith } from '@kvorum/common';
 import { unlistedAccount } from '@kvorum/common/internal';
@@ -117,6 +118,22 @@ it('sends a reply that is larger than the buffers', async () => {
   using redis = await gateway.open();
   await cluster.client.put('part', 'x'.repeat(500_000));
   expect(await redis.call('mget', 'part', 'part', 'part', 'part')).toHaveLength(2_000_048);
+});
+
+it('keeps the reader of a long reply when the buffers shrink', async () => {
+  await using cluster = await startTestCluster({ nodes: 1, partitions: 1 });
+  await using gateway = await serveRedis(cluster, { redisBufferedBytesMax: 2 * MIB });
+  using reader = await gateway.open();
+  using other = await gateway.open();
+  await cluster.client.put('part', 'x'.repeat(500_000));
+  // The reply exceeds what the system buffers for a socket.
+  const reply = reader.call('mget', ...Array.from({ length: 16 }, () => 'part'));
+  await once(reader.socket, 'data');
+  reader.socket.pause();
+  Object.assign(gateway.limits, { redisBufferedBytesMax: MIB });
+  await other.call('ping');
+  reader.socket.resume();
+  expect(await reply).toHaveLength(8_000_181);
 });
 
 const LARGE_READS = [

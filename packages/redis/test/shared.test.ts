@@ -13,10 +13,10 @@ it('evicts from the token that buffers the most, not the largest connection, and
     '',
   );
   const refused: string[] = [];
-  const hold = (token: string, bytes: number): void => {
+  const hold = (token: string, bufferedBytes: number): void => {
     const account = unlistedAccount([token], () => refused.push(token));
-    const connection = { account, evict: () => shared.remove(connection) } as unknown as Holder;
-    shared.hold(connection, bytes);
+    const connection = { account, bufferedBytes, evict: () => shared.remove(connection) } as unknown as Holder;
+    shared.hold(connection);
   };
   hold('mail', 40);
   for (const bytes of [20, 25, 21]) hold('shop', bytes);
