@@ -58,7 +58,7 @@ it('the data replies of EXEC count among the buffers while a queued command wait
   const hold = vi.spyOn(Shared.prototype, 'hold');
   let heldBytes: number | undefined;
   vi.spyOn(SubscriberCounts.prototype, 'subscribersOf').mockImplementationOnce(() => {
-    heldBytes = hold.mock.lastCall?.[1];
+    heldBytes = hold.mock.lastCall?.[0].bufferedBytes;
     return Promise.resolve(0);
   });
   await send('multi; get wide; pubsub numsub news; exec');
