@@ -65,6 +65,11 @@ describe('the checks', () => {
     },
   };
 
+  it('look for purged values only after a flush', () => {
+    // With this seed, the stored states of a group are equal, but all date from before its last purges.
+    expect(runScenario(scenario('chaos-splits-coordination'), { seed: 2_871_146_959 }).complaints).toEqual([]);
+  });
+
   it('catch disks that lie about what is durable', () => {
     for (const seed of SEEDS.slice(0, 3)) {
       const { complaints } = runScenario(forgetful, { seed, seconds: 5 });

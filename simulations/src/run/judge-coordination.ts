@@ -96,10 +96,11 @@ function wrongClocksOf({ nemesis }: Run): number {
   return new Set(jumps.flatMap(({ processes }) => processes)).size;
 }
 
-/** Checks that no replica stores a purged secret. The replicas must have flushed their states. */
+/** Checks that no replica stores a purged secret once it has flushed its state. */
 export function judgeErasure(run: Run, load: CoordinationLoad, logs: LogRecorder): void {
   if (load.history.purges.length === 0) return;
   const { world, roster } = run;
+  awaitFlushes(world);
   for (const [group, model] of modelsOf(run, logs)) {
     const secrets = model.changes.filter(({ key }) => key.startsWith(SECRETS));
     const purges = purgesOf(load, group, model);
@@ -111,6 +112,23 @@ export function judgeErasure(run: Run, load: CoordinationLoad, logs: LogRecorder
       for (const complaint of erasureComplaints(name, stored, secrets, purges)) run.expect(false, complaint);
     }
   }
+}
+
+/**
+ * Runs until the disks have the effects of all entries decided so far. A real node flushes as part of an erasure, but a
+ * simulated one has no files to erase, and may keep a few changes in memory up to their age limit.
+ */
+function awaitFlushes(world: World): void {
+  const replicas = world.up.flatMap((process) =>
+    (world.node(process)?.report().groups ?? []).map(({ group, decidedIndex = 0 }) => ({
+      process,
+      group,
+      decidedIndex,
+    })),
+  );
+  const areFlushed = (): boolean =>
+    replicas.every(({ process, group, decidedIndex }) => world.disk(process).appliedIndex(group) >= decidedIndex);
+  world.runUntil(areFlushed, 2 * defaultTimings.flushAgeMsMax, 50);
 }
 
 /** Replays the decided log of each partition that existed after `splits` splits, and returns the models by group. */
