@@ -23,6 +23,11 @@ export const LEFT_OUT: readonly LeftOut[] = [
     reason: "The servers now delete a deleted record's entry, so it is a race whether `reindex` counts that entry.",
   },
   {
+    file: 'packages/kvorum/test/process/open-sharing.release.test.ts',
+    literal: 'processes that start at once get one server, which outlives its starter and survives a kill',
+    reason: "The test may take a killed server for its successor. This release's version waits for the successor.",
+  },
+  {
     file: 'packages/cli/test/deprecated-entry.test.ts',
     literal: '@kvorum/client/cli runs scripts and commands',
     reason: 'The entry point is gone.',
