@@ -192,7 +192,7 @@ export const REPLACED_DEFAULTS: readonly Difference[] = [
     'A plain string is an idempotency key.',
     [
       'client/test/idempotency-key.test.ts',
-      'expected { value: 2n, version: 155, …(2) } to match object',
+      'expected { value: 2n, version:',
       'refuses other arguments, a key without a date or from the future, and a call that cannot be repeated',
     ],
     ['client/test/idempotency-key.test.ts', 'instead of rejecting', 'takes no value of a header for an own key'],
