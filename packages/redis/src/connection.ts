@@ -31,6 +31,7 @@ import { SMALL_BACKLOG_BYTES } from './services/pubsub/message-hub.ts';
 import type { RunningJob } from './services/orphaned-jobs.ts';
 import { joinableCommands } from './session/joinable-commands.ts';
 import type { Session, Task } from './session/session.ts';
+import { SubscriptionOrder } from './session/subscription-order.ts';
 import type { Outlet } from './session/subscriptions.ts';
 import type { Holder } from './shared.ts';
 
@@ -44,6 +45,7 @@ export class Connection implements Holder, Outlet, Recipient {
   readonly #slot: InputSlot;
   readonly #closed: Promise<unknown>;
   readonly #inbox: Inbox;
+  readonly #order: SubscriptionOrder;
   #receivedBytes = 0;
   #steps: Step[] = [];
   #stepBytes = 0;
@@ -64,6 +66,7 @@ export class Connection implements Holder, Outlet, Recipient {
     session.outlet = this;
     this.#outbox = new Outbox(socket);
     this.#inbox = new Inbox(session.shared.large.limits.requestBytesMax);
+    this.#order = new SubscriptionOrder(session, session.shared.services.pendingSubscriptions);
     const gates = {
       crowded: session.shared.inputGate,
       long: session.shared.longInputGate,
@@ -207,6 +210,7 @@ export class Connection implements Holder, Outlet, Recipient {
 
   #dropCommands(): void {
     this.#inbox.clear();
+    this.#order.clear();
     [this.#steps, this.#task] = [[], undefined];
     [this.#stepBytes, this.#isEnding] = [0, true];
   }
@@ -216,6 +220,7 @@ export class Connection implements Holder, Outlet, Recipient {
     const [socket, session] = [this.#socket, this.#session];
     if (socket.destroyed) return this.destroy();
     this.#parse();
+    this.#order.update(this.#inbox.commands, this.#isWorking || this.#steps.length > 0 || this.#task !== undefined);
     const hasCommands = this.#inbox.commands.length + this.#steps.length > 0 || this.#task !== undefined;
     const isIdle = !this.#isWorking && !hasCommands;
     if (
@@ -259,7 +264,7 @@ export class Connection implements Holder, Outlet, Recipient {
     const session = this.#session;
     const largeBytes = this.#slot.has('large') ? this.#inputBytes() + session.multi.heldBytes : 0;
     const replyBytes = this.#outbox.heldBytes;
-    this.#commandBytes = this.#inputBytes() + session.heldBytes - largeBytes;
+    this.#commandBytes = this.#inputBytes() + session.heldBytes + this.#order.heldBytes - largeBytes;
     session.shared.replyRoom.record(this, replyBytes);
     if (session.account !== undefined) session.account.heldBytes = this.#commandBytes + replyBytes;
     session.shared.hold(this);
@@ -338,7 +343,7 @@ export class Connection implements Holder, Outlet, Recipient {
     let taken = 0;
     for (const received of this.#inbox.commands) {
       if (this.#task !== undefined || this.#stepBytes >= BATCH_BYTES_MAX) break;
-      this.#task = this.#session.prepare(received);
+      this.#task = this.#session.prepare(received) ?? this.#order.prepare(received);
       if (this.#task !== undefined) break;
       taken += 1;
       const next = this.#session.accept(received);
@@ -352,6 +357,7 @@ export class Connection implements Holder, Outlet, Recipient {
       }
     }
     this.#inbox.remove(taken);
+    this.#order.onAccepted(taken, this.#steps.length === 0);
   }
 
   #nextJob(): Step[] {

@@ -28,7 +28,8 @@ export function joinableCommands(inbox: readonly Received[], start: number): Wor
   return commands.length > 1 ? commands : undefined;
 }
 
-function isJoinable(received: Received | undefined): received is Words {
+/** Whether the command is a change of subscriptions that needs a commit. */
+export function isJoinable(received: Received | undefined): received is Words {
   if (received === undefined || received instanceof ReplyError) return false;
   return received.length > 1 && JOINABLE.test(received[0] as string) && !SENTINEL_NAMES.has(received[1] as string);
 }
