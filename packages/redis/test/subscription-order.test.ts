@@ -26,7 +26,7 @@ async function subscribeLate(channel: string) {
 it.each([
   ['GET', 'result-1'],
   ['mget', 'other', 'result-2'],
-])('%s waits for the subscription to its key, which then gets every message', async (...read) => {
+])('%s waits for the subscription to its key, which the next message then reaches', async (...read) => {
   const name = read.at(-1) as string;
   using reader = await near.openAs('shop');
   using publisher = await far.open();
@@ -71,6 +71,7 @@ it('a read waits only once, and an ended subscription holds no memory', async ()
   const wait = reader.prepare(read);
   second.update([['subscribe', 'a']], false);
   first.onAccepted(1, true);
+  expect(first.heldBytes).toBe(0);
   first.update([], false);
   expect([await wait?.(), reader.prepare(read)]).toEqual(['', undefined]);
   second.clear();

@@ -5,8 +5,8 @@
  * connection. Celery does not await the confirmation in between, because Redis subscribes at once. Here a subscription
  * takes a commit. If the read overtook it, the client could miss both the value and the message.
  *
- * 1. A SUBSCRIBE is _pending_ while only changes of subscriptions precede it on its connection. Their duration is
- *    bounded, and they wait for no read.
+ * 1. A parsed SUBSCRIBE is _pending_ while only changes of subscriptions precede it on its connection. Any other
+ *    command could block, or wait for a read.
  * 2. A GET or MGET waits for the pending subscriptions to the names of its keys, but not for later ones.
  * 3. A read waits only for its own caller, so a token cannot delay another.
  *
@@ -23,15 +23,19 @@ const READ = /^m?get$/i;
 /** About the memory of a pending channel, besides its name. */
 const CHANNEL_BYTES = 256;
 
-/** Ends a change of subscriptions. */
-type End = () => void;
+/** A change of subscriptions. */
+interface Change {
+  readonly bytes: number;
+  end(): void;
+}
 
 export class SubscriptionOrder {
+  /** The memory of the queued changes. `Subscriptions` counts the channels of a running one. */
   heldBytes = 0;
   readonly #session: Pick<Session, 'callerId'>;
   readonly #pending: PendingSubscriptions;
-  readonly #running: End[] = [];
-  readonly #queued: End[] = [];
+  readonly #running: Change[] = [];
+  readonly #queued: Change[] = [];
   #delayedRead: Words | undefined;
 
   constructor(session: Pick<Session, 'callerId'>, pending: PendingSubscriptions) {
@@ -46,14 +50,15 @@ export class SubscriptionOrder {
     while (this.#queued.length < inbox.length) {
       const next = inbox[this.#queued.length];
       if (!isJoinable(next)) return;
-      this.#queued.push(this.#begin(next));
+      this.#enqueue(next);
     }
   }
 
   /** Records that the first commands have left the inbox. `areOneTask` tells whether they run next, as one task. */
   onAccepted(count: number, areOneTask: boolean): void {
-    if (!areOneTask) endAll(this.#queued);
-    else for (const end of this.#queued.splice(0, count)) this.#running.push(end);
+    if (this.#queued.length === 0) return;
+    if (areOneTask) this.#running.push(...this.#dequeue(count));
+    else endAll(this.#dequeue(Infinity));
   }
 
   /** Returns a task without a reply that must run before the command is accepted (rules 2 and 3). */
@@ -72,21 +77,23 @@ export class SubscriptionOrder {
   /** To be called when the connection drops its commands. */
   clear(): void {
     endAll(this.#running);
-    endAll(this.#queued);
+    endAll(this.#dequeue(Infinity));
   }
 
-  #begin([name, ...names]: Words): End {
+  #enqueue([name, ...names]: Words): void {
     const channels = name?.toLowerCase() === 'subscribe' ? names : [];
-    const end = this.#pending.add(this.#session.callerId, channels);
     const bytes = CHANNEL_BYTES * (channels.length + 1);
     this.heldBytes += bytes;
-    return () => {
-      this.heldBytes -= bytes;
-      end();
-    };
+    this.#queued.push({ bytes, end: this.#pending.add(this.#session.callerId, channels) });
+  }
+
+  #dequeue(count: number): Change[] {
+    const changes = this.#queued.splice(0, count);
+    for (const { bytes } of changes) this.heldBytes -= bytes;
+    return changes;
   }
 }
 
-function endAll(changes: End[]): void {
-  while (changes.length > 0) changes.pop()?.();
+function endAll(changes: Change[]): void {
+  while (changes.length > 0) changes.pop()?.end();
 }
