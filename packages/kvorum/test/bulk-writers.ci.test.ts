@@ -6,6 +6,7 @@ import { KvorumError } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { start } from '@kvorum/test-support/cli/cluster-session';
 import { entriesOf, eventually, registrationOf, verified } from '@kvorum/test-support/indexes';
+import { sampleOf } from '@kvorum/test-support/sample';
 import { fileOf, startRig } from './partial-restore/rig.ts';
 
 const TEAMS = ['red', 'green', 'blue'];
@@ -79,7 +80,7 @@ async function moment(): Promise<Date> {
   return new Date(nowMs);
 }
 
-describe.each([1, 4])('with %i partitions', (partitions) => {
+describe.each(sampleOf([1, 4], 2))('with %i partitions', (partitions) => {
   async function filled(count?: number, options?: object) {
     const rig = await startRig(partitions);
     await fill(rig.client, count, options);

@@ -16,7 +16,7 @@ const allRuns = seedsUpTo(completeOr(10, 1)).flatMap((round) =>
     { seed: 100 * round + at + 1, place, points: PAGED_POINTS },
   ]),
 );
-const runs = sampleOf(allRuns, 3);
+const runs = sampleOf(allRuns, 5);
 
 const textOf = (bulk: string): string => bulk.split('\r\n')[1];
 /** The sines of V8 and of the C library can differ in the last bit, which shows in a distance with many digits. */

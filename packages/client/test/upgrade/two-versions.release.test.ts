@@ -9,7 +9,6 @@ import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { Release } from '@kvorum/test-support/servers/release';
 import { Workers } from '@kvorum/test-support/servers/workers';
 import { beforeAll, expect, it } from 'vitest';
-import { runsOf } from '@kvorum/test-support/sample';
 import type { BucketEntry, IndexedBucket, KvorumError } from '../../src/index.ts';
 
 interface User {
@@ -22,7 +21,7 @@ type Found = BucketEntry<User>;
 
 const RECORDS = 40;
 /** The rounds before, during and after the outage. In each, every worker takes at least two steps. */
-const ROUNDS = runsOf(6);
+const ROUNDS = 6;
 const COUNTS = { email: 59, handle: 23, team: 3 };
 const email = { unique: true, key: (user: User) => user.email };
 const handle = { unique: true, key: (user: User) => user.handle };
@@ -126,4 +125,4 @@ async function deploy(partitions: number): Promise<void> {
 
 it('look-ups equal filtered scans while two versions write four partitions', () => deploy(4));
 
-it('look-ups equal filtered scans while two versions write one partition', { tags: 'release' }, () => deploy(1));
+it('look-ups equal filtered scans while two versions write one partition', () => deploy(1));

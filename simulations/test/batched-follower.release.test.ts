@@ -3,7 +3,6 @@ import type { Operation } from '@kvorum/client/core';
 import { defaultSettings, encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
 import { decodePeerFrame } from '@kvorum/server/core';
 import { expect, it } from 'vitest';
-import { sampleOf } from '@kvorum/test-support/sample';
 import { Run } from '../src/run/run.ts';
 
 const BATCH_MS = 10;
@@ -60,7 +59,7 @@ function start({ nodes = 3, hasSingleLeader = true } = {}) {
   return { world, core, leader, followers, put, measure, batchedNow, allFrames };
 }
 
-it.each(sampleOf([3, 5], 2))('one follower of %i nodes answers only once per batch', (nodes) => {
+it.each([3, 5])('one follower of %i nodes answers only once per batch', (nodes) => {
   const { latencies, senders } = start({ nodes }).measure();
   const batches = latencies.reduce((sum, ms) => sum + ms) / BATCH_MS;
   const frames = senders.reduce((sum, sender) => sum + sender.frames, 0);
