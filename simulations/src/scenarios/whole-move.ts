@@ -13,7 +13,8 @@ export const wholeMove: Story = {
   run(run, arm) {
     const { world } = run;
     run.form();
-    run.startLoad({ clients: 3, keys: 1, counters: 1, pauseMs: [20, 150] });
+    // The run is short, so only short pauses make operations overlap with every seed.
+    run.startLoad({ clients: 3, keys: 1, counters: 1, pauseMs: [5, 25] });
     // Long enough for the log to be trimmed, so that the new member needs a snapshot.
     world.runFor(300);
     const leader = run.leaderOf(1);
