@@ -23,6 +23,11 @@ export const LEFT_OUT: readonly LeftOut[] = [
     reason: "The servers now delete a deleted record's entry, so it is a race whether `reindex` counts that entry.",
   },
   {
+    file: 'packages/client/test/indexes/reindex.ci.test.ts',
+    literal: 'deletes the entries, except those of records that are written meanwhile',
+    reason: 'With several partitions, the servers delete the entries after `clear()`, which races the assertion.',
+  },
+  {
     file: 'packages/kvorum/test/process/open-sharing.release.test.ts',
     literal: 'processes that start at once get one server, which outlives its starter and survives a kill',
     reason: "The test may take a killed server for its successor. This release's version waits for the successor.",

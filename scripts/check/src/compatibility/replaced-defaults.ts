@@ -297,11 +297,6 @@ export const REPLACED_DEFAULTS: readonly Difference[] = [
       'an import from Redis > counts the shards of a Redis Cluster, and with --all-shards copies all of them or none',
     ],
   ),
-  ...replaced('With several partitions, the servers delete the entries shortly after `clear()` has returned.', [
-    'client/test/indexes/reindex.ci.test.ts',
-    "expected [ 'cleared#index#uemail,sa,', …(1) ]",
-    'clear > deletes the entries, except those of records that are written meanwhile',
-  ]),
   ...replaced('The command `keys` omits index keys.', [
     'kvorum/test/process/indexes.release.test.ts',
     "expected 'users/ada\\n' to be 'users#index#uemail,",
