@@ -24,6 +24,7 @@ const COMMITS = {
   '0.5': '61d75fd2',
   '0.6': 'b1ecd312',
   '0.7': 'f463d76b',
+  '0.8': '31c3686c',
 };
 
 export interface Ended {

@@ -58,7 +58,7 @@ describe('a cluster below version 7', () => {
     const { server, client } = await startUnfinalized();
     const error = await failure(call(client));
     expect(error).toMatchObject({ code: 'unsupported-version', outcome: 'not-applied' });
-    expect(error.message).toMatch(/release 0\.6.*release 0\.8.*"kvorum cluster finalize"/);
+    expect(error.message).toMatch(/release 0\.6.*release 0\.9.*"kvorum cluster finalize"/);
     expect(server.requests.filter(({ body }) => !['layout', 'status', 'cancel'].includes(body.type))).toEqual([]);
   });
 
@@ -279,7 +279,7 @@ describe('invalid input and connection failures', () => {
     const timeoutMs = 3_600_000;
 
     const tooOld =
-      'the server runs release 0.6, which is too old for a client of release 0.8; upgrade the server to 0.7 or later';
+      'the server runs release 0.6, which is too old for a client of release 0.9; upgrade the server to 0.7 or later';
 
     async function older(): Promise<FakeServer> {
       const refusal = 'this server speaks client protocol 10 to 15, you offered 17, 16; upgrade this server';

@@ -172,7 +172,14 @@ export type { ReserveCommand, Reserved } from './key-value/reserve.ts';
 export { RESERVED_KEYS_MAX } from './key-value/reserve.ts';
 export { readDataGroup, readKindAndGroup, valueBytesOf, writeKindAndGroup } from './key-value/two-phase.ts';
 export type { Computation } from './layout/computation.ts';
-export { intendedMembers, needsRaise, newcomersOf, releaseOf, SERVED_VERSION_MIN } from './layout/layout.ts';
+export {
+  CLUSTER_VERSION_MAX,
+  intendedMembers,
+  needsRaise,
+  newcomersOf,
+  releaseOf,
+  SERVED_VERSION_MIN,
+} from './layout/layout.ts';
 export { leaderOrder, leaderRanking } from './layout/leader-order.ts';
 export { dataGroups, rangeOf } from './layout/partitions.ts';
 export type { Counts, GroupAddress } from './layout/splits.ts';

@@ -30,7 +30,7 @@ it.each([
   [19, 'is too old for a client of release 0.10; upgrade the server'],
 ])('refuses a client of protocol %i in words that released clients show', (offered, ending) => {
   const refusal = describeClientMismatch(offered);
-  expect(refusal).toBe(`this server runs release 0.8, which ${ending}`);
+  expect(refusal).toBe(`this server runs release 0.9, which ${ending}`);
   expect(refusal).toMatch(/^(?!.*(?:speaks|TLS))[\x20-\x7e]{1,200}$/);
 });
 
@@ -40,7 +40,7 @@ it.each([
   ['client protocol 10 to 15', '0.6', 'upgrade the server to 0.7 or later'],
 ])('names the release of a server that speaks %s', (spoken, release, remedy) => {
   expect(describeOldServer(`this server speaks ${spoken}, you offered 17, 16`)).toBe(
-    `the server runs release ${release}, which is too old for a client of release 0.8; ${remedy}`,
+    `the server runs release ${release}, which is too old for a client of release 0.9; ${remedy}`,
   );
 });
 

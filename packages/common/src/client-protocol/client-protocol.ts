@@ -57,7 +57,7 @@ import type { ClusterChange } from './cluster-change.ts';
 
 /** Path and WebSocket subprotocol of the newest version; negotiation.ts has the supported range. */
 export const CLIENT_PATH = '/client';
-export const CLIENT_PROTOCOL_VERSION = 17;
+export const CLIENT_PROTOCOL_VERSION = 18;
 export const CLIENT_SUBPROTOCOL = `kvorum.client.${CLIENT_PROTOCOL_VERSION}`;
 
 /** A request to one group, sent by a client or forwarded by another node. */

@@ -1,5 +1,5 @@
 /**
- * The client protocol of the previous release. A new version only adds encodings, so one decoder reads both. A dialect
+ * The client protocols of earlier releases. A new version only adds encodings, so one decoder reads all. A dialect
  * translates messages at the node's connection, and the code behind it sees the current version only.
  */
 import type { Layout } from '../layout/layout.ts';
@@ -28,12 +28,19 @@ const current: Dialect = {
   downgradeReply: (reply) => reply,
 };
 
+/** Release 0.8 supports cluster version 8. */
+const protocol17: Dialect = {
+  ...current,
+  upgradeRequest: (request) => (request.type === 'check-in' ? { ...request, clusterVersionMax: 8 } : request),
+};
+
 /** Release 0.7 supports cluster version 7, and knows neither splits nor the deadline in a record. */
 const protocol16: Dialect = {
   knowsSplits: false,
   whyUnfit: (layout) => (layout?.formerCounts === undefined ? undefined : SPLIT_NEEDS_UPGRADE),
   upgradeRequest: (request) => (request.type === 'check-in' ? { ...request, clusterVersionMax: 7 } : request),
-  downgradeReply: (reply) => {
+  downgradeReply: (newest) => {
+    const reply = protocol17.downgradeReply(newest);
     if (reply.type === 'record') return { ...reply, unixMs: undefined };
     return reply.type === 'layout' && reply.layout !== undefined ? layoutWithoutSplits(reply.layout) : reply;
   },
@@ -53,5 +60,6 @@ function layoutWithoutSplits(layout: Layout): ReplyBody {
 
 /** The dialect of a connection's negotiated version. @internal */
 export function dialectOf(protocolVersion: number | undefined): Dialect {
-  return protocolVersion === 16 ? protocol16 : current;
+  if (protocolVersion === 16) return protocol16;
+  return protocolVersion === 17 ? protocol17 : current;
 }

@@ -35,5 +35,5 @@ export class ProtocolRange {
   }
 }
 
-/** The versions of this release and of the previous one. @internal */
+/** The versions of the releases whose clients and servers this release works with. @internal */
 export const clientProtocols = new ProtocolRange('client', 16, CLIENT_PROTOCOL_VERSION);

@@ -124,6 +124,8 @@ export function clusterVersionOf(layout: Pick<Layout, 'clusterVersion'>): number
 
 /** The oldest cluster version under which this release serves data. @internal */
 export const SERVED_VERSION_MIN = 7;
+/** The cluster version that this release introduces. @internal */
+export const CLUSTER_VERSION_MAX = 9;
 
 /** Whether the cluster must reach `SERVED_VERSION_MIN` before this release can use it. @internal */
 export function needsRaise(layout: Pick<Layout, 'clusterVersion'>): boolean {

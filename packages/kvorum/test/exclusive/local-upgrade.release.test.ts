@@ -15,7 +15,7 @@ describe.concurrent('kvorum local', () => {
   it.for([4, 5, 6])('finalizes a cluster of format %i', async (format, { at, local }) => {
     const expected = unpack(`format-${format}`, at('.'));
     expect(await local('count')).toBe(`${Object.keys(expected).length}\n`);
-    for (const node of [1, 2, 3]) expect(readFileSync(at(`n${node}/FORMAT`), 'utf8')).toBe('11\n');
+    for (const node of [1, 2, 3]) expect(readFileSync(at(`n${node}/FORMAT`), 'utf8')).toBe('12\n');
   });
 
   it('migrates the folders of ffc11a1 once, keeps them, and recovers from interruptions', async ({

@@ -43,7 +43,7 @@ describe.each(sampleOf(COMMITS, COMMITS.length))('the data of %s', (commit) => {
   it('waits with one directory, and opens after a kill during the raise', async () => {
     const cluster = await stoppedCluster(commit);
     const format = formatOf(cluster, 0);
-    await cluster.start(0).logged(/this node of release 0.8 waits/);
+    await cluster.start(0).logged(/this node of release 0.9 waits/);
     const health = await cluster.server(0).http('/healthz');
     expect([health.status, await health.text()]).toEqual([503, expect.stringContaining('finalize first')]);
     await cluster.node(0).kill();

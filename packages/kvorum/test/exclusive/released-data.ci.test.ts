@@ -81,7 +81,7 @@ it.concurrent.for(sampleOf(REVERTS, 3))(
     const prepare = async (client: Client, [address]: readonly string[]): Promise<void> => {
       const repeat = async ({ init }: Sent) => (await fetch(`http://${address}/v1/txn`, init)).text();
       await client.count();
-      if (finalizes) expect(await client.cluster.finalize()).toEqual({ clusterVersion: 8, changed: true });
+      if (finalizes) expect(await client.cluster.finalize()).toEqual({ clusterVersion: 9, changed: true });
       for (const { secret, requests } of recorded) {
         expect(await client.history({ key: secret }).next()).toMatchObject({ done: true });
         expect(await repeat(requests[1])).toContain('idempotency-expired');
@@ -180,7 +180,7 @@ it.concurrent('keeps the credit in directories of format 11, and counts the down
     expect(await client.namespace('downtime/').leases.list()).toMatchObject([{ ttlMs: DAY_MS }]);
   };
   expect(await served(at('.'), { prepare })).toEqual(expected);
-  expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('11\n');
+  expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('12\n');
 });
 
 it.concurrent.for(sampleOf(['directories', 'salvage', 'backup'], 2))(
@@ -345,7 +345,7 @@ describe.concurrent('the data of release bef07cfe', () => {
     const prepare = async (client: Client): Promise<void> => {
       expect(await client.verify()).toMatchObject({ keys: 2705, differing: 0 });
       expect(readFileSync(at('n4/FORMAT'), 'utf8')).toBe('10\n');
-      expect(await client.cluster.finalize()).toEqual({ clusterVersion: 8, changed: true });
+      expect(await client.cluster.finalize()).toEqual({ clusterVersion: 9, changed: true });
       await expectTtls(client);
     };
     expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expectedValues(42));
@@ -373,7 +373,7 @@ it.concurrent.for(['directories', 'backup'])(
     const prepare = async (client: Client): Promise<void> => {
       if (source === 'backup')
         await client.restore(() => createReadStream(fixturePath('6a8b7657.backup')), { restartTtls: true });
-      else expect(await client.cluster.finalize()).toEqual({ clusterVersion: 8, changed: true });
+      else expect(await client.cluster.finalize()).toEqual({ clusterVersion: 9, changed: true });
     };
     const values = valuesOf(await served(at('.'), { prepare }));
     for (let i = 0; i < 3000; i += 1) {

@@ -29,7 +29,7 @@ describe('the client handshake', () => {
   it.each([
     [
       `kvorum.client.${client + 1}`,
-      'this server runs release 0.8, which is too old for a client of release 0.9; upgrade the server',
+      'this server runs release 0.9, which is too old for a client of release 0.10; upgrade the server',
     ],
     ['', `this server speaks client protocol 16 to ${client}, you offered none`],
     ['kvorum.peer.1', `this server speaks client protocol 16 to ${client}, you offered kvorum.peer.1`],
@@ -68,13 +68,13 @@ describe('the peer handshake', () => {
       'of another version',
       () => ({ ...peerHandshake(clusterId, 2), protocol: `kvorum.peer.${peer + 1}` }),
       426,
-      /runs release 0.8, which is too old for a node of release 0.9; upgrade this server/,
+      /runs release 0.9, which is too old for a node of release 0.10; upgrade this server/,
     ],
     [
       'that is older than the cluster version',
       () => ({ ...peerHandshake(clusterId, 2), protocol: 'kvorum.peer.9' }),
       426,
-      /runs release 0.8, .* no node of release 0.1; upgrade your node to 0.8/,
+      /runs release 0.9, .* no node of release 0.1; upgrade your node to 0.9/,
     ],
     [
       'of another cluster',

@@ -24,8 +24,8 @@ describe.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6'] as const)('release %s',
 
     await cluster.server(2).end('SIGKILL');
     const waiting = start(cluster, 2, current);
-    await waiting.logged(new RegExp(`of release ${name}, and this node of release 0.8 waits`));
-    await cluster.server(0).logged(new RegExp(`runs release 0.8, and .* no node of release ${name}`));
+    await waiting.logged(new RegExp(`of release ${name}, and this node of release 0.9 waits`));
+    await cluster.server(0).logged(new RegExp(`runs release 0.9, and .* no node of release ${name}`));
     expect(await waiting.healthy()).toBe(false);
     await oldClient.put('during', 'the wait');
     await restart(cluster, 2, old);
@@ -39,7 +39,7 @@ describe.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6'] as const)('release %s',
     expect(formats(cluster)).toEqual([format, 10, 10]);
 
     // The raised cluster refuses the old node. The node's release still opens its directory.
-    await start(cluster, 0, old).logged(new RegExp(`runs release 0.8, and .* no node of release ${name}`));
+    await start(cluster, 0, old).logged(new RegExp(`runs release 0.9, and .* no node of release ${name}`));
     expect(formats(cluster)[0]).toBe(format);
     await restart(cluster, 0, current);
     expect(await client.verify()).toMatchObject({ keys: 2, differing: 0 });
@@ -59,7 +59,7 @@ describe.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6'] as const)('release %s',
     const cluster = await Cluster.plan(testBench(), 3);
     start(cluster, 0, current);
     await start(cluster, 1, await Release.of(name)).logged(
-      new RegExp(`runs release 0.8, .* node of release ${name}; upgrade it`),
+      new RegExp(`runs release 0.9, .* node of release ${name}; upgrade it`),
     );
     expect(readFileSync(path.join(cluster.node(1).directory, 'FORMAT'), 'utf8')).not.toBe('10\n');
   });
@@ -82,7 +82,7 @@ describe('a cluster of 0.7 that was never finalized', () => {
     const client = await cluster.connect();
     await expect(client.get('kept')).rejects.toMatchObject({
       code: 'unsupported-version',
-      message: expect.stringMatching(/cluster version 6.*release 0\.8.*kvorum cluster finalize/) as string,
+      message: expect.stringMatching(/cluster version 6.*release 0\.9.*kvorum cluster finalize/) as string,
     });
     expect(await status(cluster)).toMatchObject({ clusterVersion: 6, upgrade: 'ready' });
     expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 7\n' });
@@ -94,7 +94,7 @@ describe('a cluster of 0.7 that was never finalized', () => {
     await cluster.server(2).end('SIGTERM');
     await start(cluster, 2, current).logged(/run 0.7 on every node and finalize first/);
     await Promise.all(Array.from({ length: 20 }, (_, at) => lastClient.put(`during/${at}`, 'the wait')));
-    expect((await last.kvorum('cluster', 'status', '-s', seed(cluster))).output).toContain('release 0.8 waits');
+    expect((await last.kvorum('cluster', 'status', '-s', seed(cluster))).output).toContain('release 0.9 waits');
     expect(formats(cluster)).toEqual([9, 9, 9]);
 
     await restart(cluster, 1, current);

@@ -11,7 +11,7 @@ import { Release } from '@kvorum/test-support/servers/release';
 let last: Release;
 
 beforeAll(async () => {
-  last = await Release.of('0.7');
+  last = await Release.of('0.8');
 });
 
 it('goes from 1 to 3 to 6 to 3 nodes after the finalize, with clients of both releases', async () => {
@@ -55,7 +55,7 @@ it('moves replicas between the last and the current binary, and rejects an old s
   const warning = `the spare at ${waiting.endpoint} runs an older release`;
   await expect.poll(statusText).toContain(warning);
   expect(await upgraded.kvorum('cluster', 'finalize')).toMatchObject({ status: 0 });
-  await waiting.server.logged(/needs release 0.8 or later, and this node runs release 0.7/);
+  await waiting.server.logged(/needs release 0.9 or later, and this node runs release 0.8/);
   await expect.poll(async () => (await upgraded.server.status()).spares).toEqual([]);
   expect(await statusText()).toContain(warning);
   expect(await statusText()).toMatch(new RegExp(`${waiting.endpoint} .* spare, older release$`, 'm'));

@@ -6,7 +6,7 @@ import { expectUpgradeFrom } from './procedure.ts';
 let last: Release;
 
 beforeAll(async () => {
-  last = await Release.of('0.7');
+  last = await Release.of('0.8');
 });
 
 it('upgrades from the last release under load, with one rollback', () => expectUpgradeFrom(last));

@@ -111,9 +111,9 @@ export async function expectUpgradeFrom(old: Release) {
   expect(JSON.parse(early.output)).toMatchObject({ error: { code: 'unsupported-version', outcome: 'not-applied' } });
   await step(0, current);
   expect(await status(cluster, old)).toMatchObject({ upgrade: 'ready' });
-  expect(formats(cluster)).toEqual([10, 10, 10]);
-  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 8\n' });
   expect(formats(cluster)).toEqual([11, 11, 11]);
+  expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 9\n' });
+  expect(formats(cluster)).toEqual([12, 12, 12]);
   expect(await admin(cluster, 'set', 'leaders', 'single', 'n2', '--yes')).toMatchObject({ status: 0 });
   expect(await status(cluster, old)).toMatchObject({ upgrade: 'none' });
   await check();

@@ -14,7 +14,7 @@ const { current } = Release;
 let last: Release;
 
 beforeAll(async () => {
-  last = await Release.of('0.7');
+  last = await Release.of('0.8');
 });
 
 it('replaces a node with either binary before finalize, and rolls the replacement back', async () => {
@@ -35,24 +35,24 @@ it('replaces a node with either binary before finalize, and rolls the replacemen
   expect(await (await cluster.connect({}, current)).verify()).toMatchObject({ keys: 1, differing: 0 });
 });
 
-it('finalizes only with every member up, and refuses the binary of 0.7 afterwards', async () => {
+it('finalizes only with every member up, and refuses the binary of 0.8 afterwards', async () => {
   const cluster = await form(last, current, current);
   await restart(cluster, 0, current);
   await cluster.server(2).end('SIGTERM');
   const refused = await admin(cluster, 'finalize');
   expect(refused.output).toMatch(/cannot reach n\d; start every member/);
-  expect(formats(cluster)).toEqual([10, 10, 10]);
+  expect(formats(cluster)).toEqual([11, 11, 11]);
   const copy = cluster.bench.directory('before-finalize');
   copyData(cluster.node(2).directory, copy);
   await restart(cluster, 2, current);
   const finalized = await last.kvorum('cluster', 'finalize', '-s', seed(cluster));
-  expect(finalized).toEqual({ status: 0, output: 'OK the cluster version is now 8\n' });
+  expect(finalized).toEqual({ status: 0, output: 'OK the cluster version is now 9\n' });
 
   await cluster.server(2).end('SIGTERM');
   for (const [dataDir, reason] of [
-    [cluster.node(2).directory, /has format 11/],
-    [copy, /needs release 0.8 or later, and this node runs release 0.7/],
-    [cluster.bench.directory('empty'), /needs release 0.8 or later, and this node runs release 0.7/],
+    [cluster.node(2).directory, /has format 12/],
+    [copy, /needs release 0.9 or later, and this node runs release 0.8/],
+    [cluster.bench.directory('empty'), /needs release 0.9 or later, and this node runs release 0.8/],
   ] as const) {
     const server = start(cluster, 2, last, '--data-dir', dataDir);
     expect(await server.exit()).toMatchObject({ code: 1 });
@@ -60,11 +60,11 @@ it('finalizes only with every member up, and refuses the binary of 0.7 afterward
   }
   // A member that missed the decision learns of it from its peers.
   const late = start(cluster, 2, current, '--data-dir', copy);
-  await until('cluster version 8', WAIT_MS_MAX, async () => (await late.status()).clusterVersion === 8);
+  await until('cluster version 9', WAIT_MS_MAX, async () => (await late.status()).clusterVersion === 9);
   await cluster.healthy();
 });
 
-it('does not bootstrap a new cluster with the binary of 0.7', async () => {
+it('does not bootstrap a new cluster with the binary of 0.8', async () => {
   const cluster = await Cluster.plan(testBench(), 3);
   start(cluster, 0, current);
   const server = start(cluster, 1, last);

@@ -1,10 +1,10 @@
 /**
- * The client's one check of the cluster version. Nodes of the previous release also serve a cluster that was never
+ * The client's one check of the cluster version. Nodes of release 0.7 also serve a cluster that was never
  * finalized, and this client may only show and finalize that. Nodes of this release hand out no such layout. Stateless.
  */
 import type { Layout, ReplyBody, RequestBody } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
-import { needsRaise, releaseOf, SERVED_VERSION_MIN } from '@kvorum/common/internal';
+import { CLUSTER_VERSION_MAX, needsRaise, releaseOf, SERVED_VERSION_MIN } from '@kvorum/common/internal';
 
 const FOR_ANY_VERSION: ReadonlySet<RequestBody['type']> = new Set(['layout', 'status', 'finalize', 'credit', 'cancel']);
 
@@ -20,7 +20,7 @@ export function versionRefusal(answer: ReplyBody): ReplyBody | undefined {
   const version = clusterVersionOf(answer.layout);
   const message =
     `the cluster has cluster version ${version}, of release ${releaseOf(version)}, and a client of release ` +
-    `${releaseOf(SERVED_VERSION_MIN + 1)} needs ${SERVED_VERSION_MIN}; run release ${releaseOf(SERVED_VERSION_MIN)} on ` +
+    `${releaseOf(CLUSTER_VERSION_MAX)} needs ${SERVED_VERSION_MIN}; run release ${releaseOf(SERVED_VERSION_MIN)} on ` +
     'every member, then run "kvorum cluster finalize"';
   return { type: 'refused', code: 'unsupported-version', message, leader: 0, epoch: answer.layout.epoch };
 }

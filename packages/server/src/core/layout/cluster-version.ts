@@ -1,6 +1,6 @@
 /**
  * The cluster version: which log commands, peer messages and disk formats the nodes may use. It is a field of the
- * layout, so the metadata group decides it. A cluster that is older than the previous release raises itself: see
+ * layout, so the metadata group decides it. A cluster that is too old to be served raises itself: see
  * version-raise.ts.
  *
  * Invariants: the version only grows; a node sends and stores nothing that a binary of the cluster's version cannot
@@ -9,7 +9,7 @@
  */
 import type { GroupLayout, Layout } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
-import { nodeNames, releaseOf, SERVED_VERSION_MIN } from '@kvorum/common/internal';
+import { CLUSTER_VERSION_MAX, needsRaise, nodeNames, releaseOf, SERVED_VERSION_MIN } from '@kvorum/common/internal';
 import { UnknownFormat } from '../storage/storage-ports.ts';
 
 export interface ClusterVersion {
@@ -20,22 +20,27 @@ export interface ClusterVersion {
   readonly dataFormat: number;
 }
 
-/** The version of the previous release, to which a cluster can roll back. */
-export const PREVIOUS_VERSION: ClusterVersion = { number: SERVED_VERSION_MIN, peerProtocol: 15, dataFormat: 10 };
-/** New clusters start here. */
-export const NEWEST_VERSION: ClusterVersion = { number: 8, peerProtocol: 16, dataFormat: 11 };
-
-/** The directory format of cluster version 1. Each later version has the next number. */
+/** The peer protocol and the directory format of cluster version 1. Each later version has the next numbers. */
+const FIRST_PEER_PROTOCOL = 9;
 export const FIRST_RELEASED_FORMAT = 4;
+
+function versionNumbered(number: number): ClusterVersion {
+  return { number, peerProtocol: FIRST_PEER_PROTOCOL + number - 1, dataFormat: FIRST_RELEASED_FORMAT + number - 1 };
+}
+
+/** The oldest version that this release serves. */
+export const OLDEST_VERSION = versionNumbered(SERVED_VERSION_MIN);
+/** New clusters start here. */
+export const NEWEST_VERSION = versionNumbered(CLUSTER_VERSION_MAX);
 
 /** Throws {@link UnknownFormat} if this binary does not support the layout's version. */
 export function versionOf(layout: Layout): ClusterVersion {
   const number = clusterVersionOf(layout);
   if (number > NEWEST_VERSION.number)
     throw new UnknownFormat(`cluster ${layout.clusterId}`, number, NEWEST_VERSION.number);
-  if (number === PREVIOUS_VERSION.number) return PREVIOUS_VERSION;
-  // Below the previous version, only the peers that take part in the raise may link.
-  return { number, peerProtocol: NEWEST_VERSION.peerProtocol, dataFormat: FIRST_RELEASED_FORMAT + number - 1 };
+  const version = versionNumbered(number);
+  // Only the peers that take part in the raise may link.
+  return needsRaise(layout) ? { ...version, peerProtocol: NEWEST_VERSION.peerProtocol } : version;
 }
 
 /** Why a binary that supports versions up to `supported` cannot be a member at `version`; undefined if it can. */
@@ -51,11 +56,11 @@ export function whyTooOld(version: number, supported = NEWEST_VERSION.number): s
 export function describeWait(layout: Layout): string {
   const version = clusterVersionOf(layout);
   const members = (layout.groups[METADATA_GROUP] as GroupLayout).members.toSorted((a, b) => a - b);
-  const [previous, current] = [releaseOf(PREVIOUS_VERSION.number), releaseOf(NEWEST_VERSION.number)];
+  const [oldest, current] = [releaseOf(OLDEST_VERSION.number), releaseOf(NEWEST_VERSION.number)];
   return (
     `the data has cluster version ${version}, of release ${releaseOf(version)}, and this node of release ${current} waits ` +
     `until the cluster has raised that to ${SERVED_VERSION_MIN}; start ${current} on a majority of ${nodeNames(members)}, ` +
     'not counting a node that has lost its data, or run "kvorum server salvage" if those are lost. ' +
-    `To upgrade without downtime instead, run ${previous} on every node and finalize first`
+    `To upgrade without downtime instead, run ${oldest} on every node and finalize first`
   );
 }

@@ -40,7 +40,7 @@ import { RecordCache } from '../state/key-value/record-cache.ts';
 import { endOfStream, explainingLimits, refuseOutdated } from './outdated-clients.ts';
 import { nodeStatus } from './status.ts';
 import { describeUncredited } from './uncredited-warning.ts';
-import { NEWEST_VERSION, PREVIOUS_VERSION, versionOf } from '../layout/cluster-version.ts';
+import { NEWEST_VERSION, OLDEST_VERSION, versionOf } from '../layout/cluster-version.ts';
 
 /** A read-only view of a replica. */
 export interface GroupView {
@@ -520,7 +520,7 @@ export class NodeCore {
         this.#followIfRemoved(groups);
       },
       // Peers of the previous release may link only once the raise is decided.
-      onRaise: () => onClusterVersion?.({ ...PREVIOUS_VERSION, peerProtocol: NEWEST_VERSION.peerProtocol }),
+      onRaise: () => onClusterVersion?.({ ...OLDEST_VERSION, peerProtocol: NEWEST_VERSION.peerProtocol }),
       onElected: (group, ballot, reason) => observer?.onElected(group, ballot, reason),
       onDuplicate: (evidence) => {
         // After a decided move, the peer is merely behind. The former process stops when it learns the layout.

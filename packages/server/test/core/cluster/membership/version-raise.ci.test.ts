@@ -67,13 +67,13 @@ describe('a node without a majority', () => {
     expect(node.status()).toMatchObject({ state: 'member', reachesQuorum: false, groups: [], clusterVersion: 3 });
     expect([node.healthy, logStorage.commitCount]).toEqual([false, 0]);
     expect(readStoredLayout(nodeRecords)).toEqual(cluster.oldLayout);
-    expect(cluster.versions.get(1)).toEqual({ number: 3, peerProtocol: 16, dataFormat: 6 });
+    expect(cluster.versions.get(1)).toEqual({ number: 3, peerProtocol: 17, dataFormat: 6 });
   });
 
   it('names both releases and both remedies, once in its log and in every refusal', () => {
     const cluster = waitingCluster();
     const reason =
-      /release 0\.3.*release 0\.8.*majority of n1, n2, n3, not counting.*salvage.*run 0\.7 on every node and finalize/;
+      /release 0\.3.*release 0\.9.*majority of n1, n2, n3, not counting.*salvage.*run 0\.7 on every node and finalize/;
     expect(cluster.server(1).logger.lines.filter((line) => reason.test(line))).toHaveLength(1);
     for (const request of [toGroup(READ), { type: 'layout' }, { type: 'finalize' }] as const)
       expect(cluster.ask(1, request)).toMatchObject({ code: 'unavailable', message: expect.stringMatching(reason) });
@@ -88,7 +88,7 @@ describe('a node without a majority', () => {
   });
 });
 
-it.each([undefined, 2, 6])('raises cluster version %s to exactly 7, and leaves 8 to the finalize', (clusterVersion) => {
+it.each([undefined, 2, 6])('raises cluster version %s to exactly 7, and leaves 9 to the finalize', (clusterVersion) => {
   const cluster = new OldCluster(3, clusterVersion === undefined ? {} : { clusterVersion });
   cluster.serve(1, 2, 3);
   cluster.run(1000);
@@ -96,7 +96,7 @@ it.each([undefined, 2, 6])('raises cluster version %s to exactly 7, and leaves 8
   expect(cluster.versions.get(1)).toEqual({ number: 7, peerProtocol: 15, dataFormat: 10 });
   cluster.writeAndRead(1);
   cluster.until(() => cluster.ask(1, { type: 'finalize' })?.type === 'layout');
-  expect(cluster.layout.clusterVersion).toBe(8);
+  expect(cluster.layout.clusterVersion).toBe(9);
 });
 
 it.each([1, 2, 3])('raises without n%i, which follows when it returns', (missing) => {
