@@ -16,7 +16,7 @@ it('the releases never share a server, and only open() finalizes the directory',
   {
     await using db = await earlier.open(directory, options);
     await db.put('city', 'Lund');
-    const message = expect.stringMatching(/a server of release 0.7 .* stop all programs/);
+    const message = expect.stringMatching(/is in use by process \d+, which does not share it/);
     await expect(current.open(directory, options)).rejects.toMatchObject({ code: 'unavailable', message });
   }
   const format = formatOf(directory);

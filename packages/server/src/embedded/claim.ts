@@ -2,16 +2,18 @@
  * Claims the directory of an embedded server. An application's path is easily wrong, so unlike `kvorum server` this
  * accepts only a directory that is new, empty or Kvorum's.
  */
-import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { realpathSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { KvorumError } from '@kvorum/common';
-import { ACCESS_FILE, directoryIdOf, isRunFolderName } from '@kvorum/common/internal';
+import { ACCESS_FILE, directoryIdOf } from '@kvorum/common/internal';
 import type { DataDirectory } from '../adapters/storage/data-directory.ts';
 import { claimIgnoredDirectory, DirectoryInUse, runningOwner } from '../adapters/storage/data-directory.ts';
 import { namesIn } from '../adapters/storage/data-parts.ts';
 import { isOutOfDescriptors } from '../adapters/storage/descriptors.ts';
+import { UNSEEN_OWNER } from '../adapters/storage/directory-lock.ts';
 import { hasNodeRecords, readDataFormat } from '../adapters/storage/format-file.ts';
 import { holdsLmdbFiles } from '../adapters/storage/lmdb-directory.ts';
+import { readOwner } from '../adapters/storage/lock-file.ts';
 import type { RunFolder } from '../adapters/storage/run-folder.ts';
 import { restrictionBehind } from '../adapters/storage/system-error.ts';
 
@@ -85,21 +87,12 @@ function unusable(directory: string, causeAndRemedy: string): KvorumError {
 
 function inUse(directory: string): KvorumError {
   const pid = runningOwner(directory);
-  const owner = pid === undefined ? 'a process in another container' : `process ${pid}`;
-  const lock = readLockFile(directory);
+  const owner = pid === undefined ? UNSEEN_OWNER : `process ${pid}`;
+  const { runFolder } = readOwner(directory) ?? {};
   // Release 0.7 has left only a pid, which only Linux tells from that of a later process.
-  const mayBeReused = lock.runFolder === undefined && process.platform !== 'linux';
+  const mayBeReused = runFolder === undefined && process.platform !== 'linux';
   const ifReused = mayBeReused ? '. If that process is no Kvorum server, delete the file LOCK' : '';
-  if ('holdPort' in lock) {
-    return new KvorumError(
-      'unavailable',
-      `${directory} is in use by ${owner}, a server of release 0.7 that every user of the machine can reach; stop all ` +
-        `programs that have opened the directory with that release, and then open it again${ifReused}`,
-    );
-  }
-  const access = isRunFolderName(lock.runFolder)
-    ? errorOf(path.join(directory, lock.runFolder, ACCESS_FILE))
-    : 'ENOENT';
+  const access = runFolder === undefined ? 'ENOENT' : errorOf(path.join(directory, runFolder, ACCESS_FILE));
   if (access === 'EACCES') {
     return new KvorumError(
       'unavailable',
@@ -108,21 +101,13 @@ function inUse(directory: string): KvorumError {
   }
   const cause =
     access === undefined
-      ? 'which open() has started, but which does not answer; if it is paused or its disk hangs, resume or stop it'
+      ? 'which open() has started, but which does not answer; if it is paused or its disk hangs, resume or stop it; two machines cannot share a directory'
       : 'which does not share it; if that is "kvorum server" or "kvorum local", stop it or open its kvorum:// URL';
   return new KvorumError(
     'unavailable',
     `${directory} is in use by ${owner}, ${cause}. ` +
       `If the directory was copied while it was open, close the original and copy it again${ifReused}`,
   );
-}
-
-function readLockFile(directory: string): { readonly runFolder?: unknown } {
-  try {
-    return { ...(JSON.parse(readFileSync(path.join(directory, 'LOCK'), 'utf8')) as object) };
-  } catch {
-    return {};
-  }
 }
 
 /** Returns the error code if this user cannot reach the file. */

@@ -1,7 +1,7 @@
 /** Directories that cannot hold data: refused at once, by name, with what to do. */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import {
+import fs, {
   chmodSync,
   cpSync,
   mkdirSync,
@@ -14,11 +14,13 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { isLinux, isPosix } from '@kvorum/test-support/servers/platform';
 import { claimDirectory, DirectoryInUse, DirectoryUnusable } from '../../src/adapters/storage/data-directory.ts';
+import { isInUse } from '../../src/adapters/storage/directory-lock.ts';
 import { RunFolder } from '../../src/adapters/storage/run-folder.ts';
 
 let base: string;
@@ -156,7 +158,9 @@ describe('a data directory is claimed', () => {
     const claimed = claimDirectory(base);
     const unseen = { pid: 2 ** 22 + 1, startedAt: '1' };
     writeFileSync(path.join(base, 'LOCK'), JSON.stringify(unseen));
-    expect(() => claimDirectory(base)).toThrow(`${base} is in use by a process in another container; stop that one`);
+    expect(() => claimDirectory(base)).toThrow(
+      `${base} is in use by a process in another container or on another machine; stop that one`,
+    );
     claimed.release();
     const next = claimDirectory(base);
     // Not the next one's.
@@ -218,7 +222,7 @@ describe.runIf(isLinux).each([
   it('a claimant that has not written the lock file yet keeps others out', () => {
     mkdirSync(directory);
     const first = new RunFolder(directory);
-    first.showLife(true);
+    first.showLife();
     renameSync(first.path, path.join(directory, '.run-000000'));
     expect(() => claimDirectory(directory)).toThrow('is being claimed by another process');
     first.remove();
@@ -250,6 +254,65 @@ describe.runIf(isLinux).each([
     owner.kill('SIGKILL');
     await once(owner, 'exit');
     claimDirectory(directory).release();
+    expect(readdirSync(directory)).toEqual([]);
+  });
+});
+
+describe.runIf(isLinux)('with the locks of other file systems,', () => {
+  const NFS = 0x6969;
+  const BUSYBOX_WITHOUT_LOCKS = 'echo "flock: No locks available" >&2; exit 1';
+  let directory: string;
+  beforeEach(() => {
+    directory = path.join(base, 'data');
+    return () => {
+      vi.unstubAllEnvs();
+      vi.restoreAllMocks();
+      syncBuiltinESMExports();
+    };
+  });
+
+  /** The script runs before the real program. */
+  function precedeFlock(script: string): void {
+    const { PATH } = process.env;
+    writeFileSync(path.join(base, 'flock'), `#!/bin/sh\n${script}\nPATH='${PATH}' exec flock "$@"`, { mode: 0o755 });
+    vi.stubEnv('PATH', `${base}:${PATH}`);
+  }
+
+  function mountAsNfs(): void {
+    const volume = fs.statfsSync(base);
+    vi.spyOn(fs, 'statfsSync').mockReturnValue({ ...volume, type: NFS });
+    syncBuiltinESMExports();
+  }
+
+  it('an owner on another machine keeps the directory', () => {
+    const claimed = claimDirectory(directory);
+    // Neither the directory's lock nor the socket reaches another machine.
+    precedeFlock('[ -d /proc/self/fd/3 ] && exit 0');
+    rmSync(path.join(directory, JSON.parse(readFileSync(path.join(directory, 'LOCK'), 'utf8')).runFolder, 'lock'));
+    const before = readdirSync(directory);
+    expect(isInUse(directory)).toBe(true);
+    expect(() => claimDirectory(directory)).toThrow(DirectoryInUse);
+    expect(readdirSync(directory)).toEqual(before);
+
+    const crashed = path.join(base, 'crashed');
+    cpSync(directory, crashed, { recursive: true });
+    claimed.release();
+    claimDirectory(crashed).release();
+    expect(readdirSync(crashed)).toEqual([]);
+  });
+
+  it("an error of BusyBox's flock does not count as another owner", () => {
+    precedeFlock(BUSYBOX_WITHOUT_LOCKS);
+    const claimed = claimDirectory(directory);
+    expect(() => claimDirectory(directory)).toThrow(`is in use by process ${process.pid}`);
+    claimed.release();
+  });
+
+  it('a network file system is used only if it locks files', () => {
+    mountAsNfs();
+    claimDirectory(directory).release();
+    precedeFlock(BUSYBOX_WITHOUT_LOCKS);
+    expect(refusal(directory)).toMatch(/it is on a network file system.*; install the program flock/);
     expect(readdirSync(directory)).toEqual([]);
   });
 });

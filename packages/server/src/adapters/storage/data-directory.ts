@@ -49,7 +49,7 @@ function claim(directory: string, make: (directory: string) => void): DataDirect
     const unlockInSystem = lockInSystem(directory);
     try {
       checkRoom(directory);
-      const lock = lockDirectory(directory, unlockInSystem !== undefined);
+      const lock = lockDirectory(directory);
       const freeDescriptor = reserveDescriptor(directory);
       const removeNewFiles = noteContents(directory);
       let isReleased = false;

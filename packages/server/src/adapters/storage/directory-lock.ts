@@ -7,7 +7,8 @@
  * 3. It gives up if it sees an owner, or a claimant whose folder has a smaller name. It waits for other claimants.
  * 4. Once it sees nobody, it owns the directory. It removes the folders of dead processes, and writes the file `LOCK`.
  *
- * A `flock` on the directory comes first, where there is one. It needs no sockets, and survives the deletion of files.
+ * A `flock` on the directory comes first, where there is one. It covers only one machine, but survives the deletion
+ * of files. Release 0.8 relies on it where there are no sockets.
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
@@ -31,6 +32,9 @@ export interface DirectoryLock {
   release(): void;
 }
 
+/** The name in messages of an owner whose process is not visible from here. */
+export const UNSEEN_OWNER = 'a process in another container or on another machine';
+
 /** How often and how long a claimant waits for others to give up. */
 const SURVEYS_MAX = 100;
 const SURVEY_PAUSE_MS = 20;
@@ -43,14 +47,14 @@ export function lockInSystem(directory: string): Unlock | undefined {
   throw owner === undefined ? beingClaimed(directory) : inUse(directory, describe(owner));
 }
 
-export function lockDirectory(directory: string, hasFlock: boolean): DirectoryLock {
+export function lockDirectory(directory: string): DirectoryLock {
   const runFolder = makingRoom(directory, () => new RunFolder(directory));
   const release = (): void => {
     removeOwner(directory, runFolder.name);
     runFolder.remove();
   };
   try {
-    makingRoom(directory, () => runFolder.showLife(hasFlock));
+    makingRoom(directory, () => runFolder.showLife());
     const abandoned = outlastRivals(directory, runFolder);
     refuseOwnerWithoutFolder(directory);
     makingRoom(directory, () => writeOwner(runFolder.path));
@@ -118,7 +122,7 @@ export function runningOwner(directory: string): number | undefined {
   return owner !== undefined && isVisible(owner) && isAlive(directory, owner) ? owner.pid : undefined;
 }
 
-/** Whether the lock file names an owner that is alive, in this container or in another. */
+/** Whether the lock file names an owner that is alive, here or elsewhere. */
 export function isInUse(directory: string): boolean {
   const owner = readOwner(directory);
   return owner !== undefined && isAlive(directory, owner);
@@ -139,7 +143,7 @@ function makingRoom<Result>(directory: string, write: () => Result): Result {
 }
 
 function describe(owner: Owner): string {
-  return isVisible(owner) ? `process ${owner.pid}` : 'a process in another container';
+  return isVisible(owner) ? `process ${owner.pid}` : UNSEEN_OWNER;
 }
 
 function beingClaimed(directory: string): DirectoryInUse {

@@ -9,9 +9,8 @@ import type { Server } from 'node:net';
 import path from 'node:path';
 import { BRIEF_WAIT_MS_MAX, retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import { isRunFolderName, RUN_FOLDER_PREFIX, socketPath } from '@kvorum/common/internal';
-import { DirectoryUnusable } from './directory-unusable.ts';
 import { showLife, showsLife } from './life-sign.ts';
-import { elsewhere } from './other-directory.ts';
+import { holdFile } from './system-locks.ts';
 
 /** An empty file, which tells the owner's folder from that of a process that is still claiming the directory. */
 const OWNER_MARK = 'owner';
@@ -26,6 +25,7 @@ export class RunFolder {
   readonly path: string;
   readonly #servers: Server[] = [];
   #descriptor: number | undefined;
+  #unlock: (() => void) | undefined;
   #endLifeSign: (() => void) | undefined;
 
   constructor(directory: string) {
@@ -36,13 +36,14 @@ export class RunFolder {
     return path.basename(this.path);
   }
 
-  showLife(hasFlock: boolean): void {
-    this.#endLifeSign = showLife(this, hasFlock);
-    if (this.#endLifeSign !== undefined || hasFlock) return;
-    const directory = path.dirname(this.path);
-    throw new DirectoryUnusable(
-      `the data directory ${directory} cannot be used: its file system has neither locks nor sockets; ${elsewhere(directory)}`,
-    );
+  showLife(): void {
+    this.#endLifeSign = showLife(this);
+  }
+
+  /** Creates and locks the folder's one held file. Returns false if the system or the file system has no locks. */
+  hold(name: string): boolean {
+    this.#unlock ??= holdFile(path.join(this.path, name));
+    return this.#unlock !== undefined;
   }
 
   /** Returns the socket's path, or undefined if the system or the file system cannot have this socket. */
@@ -80,6 +81,7 @@ export class RunFolder {
   remove(): void {
     for (const server of this.#servers) server.close();
     this.#endLifeSign?.();
+    this.#unlock?.();
     if (this.#descriptor !== undefined) closeSync(this.#descriptor);
     removeRunFolder(this.path);
   }

@@ -1,10 +1,16 @@
-/** The locks on files and directories that Node.js can reach. Each ends with its descriptor or its process. */
+/**
+ * The locks on files and directories that Node.js can reach. Each ends with its descriptor or its process. A network
+ * file system locks a regular file for all machines, but a directory for one kernel only.
+ */
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
 import { isOutOfDescriptors } from './descriptors.ts';
 
 export type Unlock = () => void;
+/** Undefined on a file system without locks, and on Linux without the program `flock`. */
+type Outcome = Unlock | 'held' | undefined;
 
+const { O_CREAT, O_NONBLOCK, O_RDONLY, O_RDWR } = constants;
 /** Flags of `open` that Node.js passes on, but does not name. The first two take a `flock`. */
 const [O_SHLOCK, O_EXLOCK, UV_FS_O_EXLOCK] = [0x10, 0x20, 0x1000_0000];
 /** The systems that have O_SHLOCK and O_EXLOCK. */
@@ -14,42 +20,53 @@ const NO_LOCKS = ['ENOTSUP', 'ENOLCK', 'EINVAL'];
 /** The exit status of the program `flock` when another process holds the lock. */
 const LOCKED = 1;
 
-/** Takes a `flock`. Returns undefined on Windows, on Linux without the program, and on a file system without locks. */
-export function flockDirectory(directory: string): Unlock | 'held' | undefined {
-  if (isBsd()) return openLocked(directory, O_EXLOCK | constants.O_NONBLOCK);
-  if (process.platform !== 'linux') return undefined;
-  const descriptor = openSync(directory, 'r');
-  // The lock belongs to the descriptor that was opened here, so it outlives the `flock` program.
-  const { status, error } = spawnSync('flock', ['-x', '-n', '3'], {
-    stdio: ['ignore', 'ignore', 'ignore', descriptor],
-  });
-  if (status === 0) return () => closeSync(descriptor);
-  closeSync(descriptor);
-  if (error !== undefined && isOutOfDescriptors(error)) throw error;
-  return status === LOCKED ? 'held' : undefined;
+/** Takes a `flock`. Windows has none. */
+export function flockDirectory(directory: string): Outcome {
+  if (process.platform === 'linux') return flock(openSync(directory, O_RDONLY), '-xn');
+  return isBsd() ? openLocked(directory, O_EXLOCK | O_NONBLOCK) : undefined;
 }
 
-/** Creates a file, and keeps it open exclusively. Returns undefined on Linux, and on a file system without locks. */
+/** Creates a file and locks it, once no probe has it. NFS locks a file exclusively only if it is open for writing. */
 export function holdFile(file: string): Unlock | undefined {
-  if (!canHoldFiles()) return undefined;
-  const unlock = openLocked(file, constants.O_RDWR | constants.O_CREAT | (isBsd() ? O_EXLOCK : UV_FS_O_EXLOCK));
-  return unlock === 'held' ? undefined : unlock;
+  let outcome: Outcome;
+  if (process.platform === 'linux') outcome = flock(openSync(file, O_RDWR | O_CREAT, 0o600), '-x');
+  else if (isBsd()) outcome = openLocked(file, O_RDWR | O_CREAT | O_EXLOCK);
+  else if (process.platform === 'win32') outcome = openLocked(file, O_RDWR | O_CREAT | UV_FS_O_EXLOCK);
+  return outcome === 'held' ? undefined : outcome;
 }
 
-/** Whether {@link holdFile} holds the file. The probe conflicts with no other reader, such as a virus scanner. */
-export function isHeld(file: string): boolean {
-  if (!canHoldFiles()) return false;
+/**
+ * Whether {@link holdFile} holds the file; undefined if no lock can tell. The probe conflicts with no other reader,
+ * such as a virus scanner.
+ */
+export function isHeld(file: string): boolean | undefined {
   try {
-    const unlock = openLocked(file, isBsd() ? O_SHLOCK | constants.O_NONBLOCK : constants.O_RDONLY);
-    if (unlock === 'held') return true;
-    unlock?.();
+    const outcome =
+      process.platform === 'linux'
+        ? flock(openSync(file, O_RDONLY), '-sn')
+        : openLocked(file, isBsd() ? O_SHLOCK | O_NONBLOCK : O_RDONLY);
+    if (outcome === undefined) return undefined;
+    if (outcome === 'held') return true;
+    outcome();
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   }
   return false;
 }
 
-function openLocked(file: string, flags: number): Unlock | 'held' | undefined {
+/** The lock belongs to the descriptor, so it outlives the program. Closes a descriptor that gets no lock. */
+function flock(descriptor: number, flags: string): Outcome {
+  const { status, error, stderr } = spawnSync('flock', [flags, '3'], {
+    stdio: ['ignore', 'ignore', 'pipe', descriptor],
+  });
+  if (status === 0) return () => closeSync(descriptor);
+  closeSync(descriptor);
+  if (error !== undefined && isOutOfDescriptors(error)) throw error;
+  // BusyBox has the same status for every error, but prints the others.
+  return status === LOCKED && !stderr.includes('flock: ') ? 'held' : undefined;
+}
+
+function openLocked(file: string, flags: number): Outcome {
   try {
     const descriptor = openSync(file, flags, 0o600);
     return () => closeSync(descriptor);
@@ -63,8 +80,4 @@ function openLocked(file: string, flags: number): Unlock | 'held' | undefined {
 
 function isBsd(): boolean {
   return BSD_SYSTEMS.includes(process.platform);
-}
-
-function canHoldFiles(): boolean {
-  return isBsd() || process.platform === 'win32';
 }
