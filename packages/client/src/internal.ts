@@ -47,7 +47,6 @@ export { type FileKind, fileKindOf, FROM_CONSUL, FROM_ETCD } from './backup/file
 export { momentOf } from './history/moment.ts';
 export { type ConnectionUrl, formatConnectionUrl, isConnectionUrl } from './calls/options/connection-url.ts';
 export { resolveTarget, type Target, URL_VARIABLE } from './calls/options/target.ts';
-export { type Risk, riskOf } from './calls/options/risky-options.ts';
 export { missingPagesText } from './backup/missing-pages.ts';
 export { openBackup, savedBlocksOf } from './backup/open-backup.ts';
 export type { SavedMarks } from './core/backup-blocks.ts';
@@ -74,5 +73,6 @@ export type { Directory } from './embedded/directory.ts';
 export { openDirectory } from './embedded/open-directory.ts';
 export type { RedisEndpoint } from './client/redis-endpoint.ts';
 export { visitDirectory } from './embedded/visit-directory.ts';
+export { isPlainObject } from './calls/options/arguments.ts';
 export { refuseUnknownOptions } from './calls/options/unknown-options.ts';
 export { backgroundClock, delay } from './adapters/system-clock.ts';

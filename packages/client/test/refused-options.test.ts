@@ -1,6 +1,7 @@
-/** Options that would make a call unsafe if it ignored them. */
-import { expect, it, onTestFinished, vi } from 'vitest';
-import { createClient, json } from '../src/index.ts';
+/** Unknown and misplaced options. */
+import { inspect } from 'node:util';
+import { expect, it, onTestFinished } from 'vitest';
+import { connect, createClient, json } from '../src/index.ts';
 import { collect, outcomeOf, refusal, sharedCluster } from './shared-cluster.ts';
 
 const { client } = await sharedCluster();
@@ -26,7 +27,7 @@ const writes: Calls = {
 
 it.each(Object.entries(writes))('%s rejects a missing guard and the option lock', async (_, write) => {
   for (const options of [{ guard: undefined }, { guard: null }, { lock: { name: 'r', token: 1 } }])
-    await expect(write(options as never)).rejects.toMatchObject(refusal('bad-request', /guard/));
+    await expect(write(options as never)).rejects.toMatchObject(refusal('bad-request', /guard|no option "lock"/));
   expect(await client.get(KEY)).toBeUndefined();
 });
 
@@ -54,98 +55,107 @@ it.each(steps)('the step %s refuses a guard', async (method, ...args) => {
   });
 });
 
+const indexed = client.bucket('{i}', { indexes: { name: { key: String, unique: true } } });
+const index = indexed.index('name');
+const REBALANCE = { type: 'rebalance' } as const;
+const LEASE_ID = '00000000000001';
+
 const calls: Calls = {
-  bucket: (options) => client.bucket('b', options),
+  ...writes,
+  connect: (options) => connect('127.0.0.1:7', options),
+  namespace: (options) => client.namespace('n/', options),
+  get: (options) => client.get(KEY, options),
+  getMany: (options) => client.getMany([KEY], options),
+  scan: (options) => collect(client.scan(options)),
+  keys: (options) => collect(client.keys(options)),
+  count: (options) => client.count(options),
+  du: (options) => client.du(options),
+  ttl: (options) => client.ttl(KEY, options),
+  history: (options) => collect(client.history(options)),
+  revert: (options) => client.revert(KEY, 1, options),
+  revertPrefix: (options) => client.revertPrefix(KEY, options),
   watch: (options) => client.watch(options),
   mirror: (options) => client.mirror('p', options),
-  ttl: (options) => client.ttl(KEY, options),
+  waitFor: (options) => client.waitFor(KEY, () => true, options),
+  backup: (options) => collect(client.backup(options)),
+  restore: (options) => client.restore(() => [], options),
+  verify: (options) => client.verify(options),
+  inspect: (options) => client.inspect(client.servers[0], options),
+  ready: (options) => client.ready(options),
+  lease: (options) => client.lease(options),
   mutex: (options) => client.mutex('m', options),
   acquire: (options) => client.mutex('m').acquire(options),
+  run: (options) => client.mutex('m').run(() => 1, options),
+  campaign: (options) => client.election('e').campaign('me', options),
   'leases.list': (options) => client.leases.list(options),
+  'leases.revoke': (options) => client.leases.revoke(LEASE_ID, options),
+  'locks.list': (options) => client.locks.list(options),
+  'tokens.create': (options) => client.tokens.create({ name: 'n', role: 'reader' }, options),
+  'tokens.list': (options) => client.tokens.list(options),
+  'tokens.revoke': (options) => client.tokens.revoke('n', options),
+  'cluster.plan': (options) => client.cluster.plan(REBALANCE, options),
+  'cluster.change': (options) => client.cluster.change(REBALANCE, options),
+  'cluster.progress': (options) => client.cluster.progress(options),
+  'cluster.canStop': (options) => client.cluster.canStop(1, options),
+  'cluster.planRecovery': (options) => client.cluster.planRecovery(options),
+  'cluster.recover': (options) => client.cluster.recover({}, options),
+  'cluster.finalize': (options) => client.cluster.finalize(options),
+  'cluster.enforceSecurity': (options) => client.cluster.enforceSecurity(options),
+  'cluster.purgeHistory': (options) => client.cluster.purgeHistory(options),
+  'cluster.setHistory': (options) => client.cluster.setHistory({}, options),
+  bucket: (options) => client.bucket('b', options),
   'bucket.get': (options) => bucket.get('k', options),
   'bucket.scan': (options) => collect(bucket.scan(options)),
+  'bucket.page': (options) => bucket.page(options),
+  'bucket.history': (options) => collect(bucket.history(options)),
+  'bucket.watch': (options) => bucket.watch(options),
+  'bucket.revert': (options) => bucket.revert('k', 1, options),
+  'bucket.clear': (options) => bucket.clear(options),
+  'indexed.touch': (options) => indexed.touch('k', 1000, options),
+  'index.getAll': (options) => index.getAll('a', options),
+  'index.count': (options) => index.count(options),
   'atomic().put': (options) => client.atomic().put(KEY, '1', options),
 };
 
-it.each(Object.entries(calls))('%s refuses unknown options and misplaced arguments', async (_, call) => {
-  for (const options of [{ leaseId: 'x' }, json(), 5, [1], AbortSignal.abort()])
+it.each(Object.entries(calls))('%s refuses an unknown option, and lists its own', async (_, call) => {
+  for (const options of [{ begin: 'a' }, { expiresInMs: 0 }, { nx: false }, { namespace: 'n/' }, json()])
     await expect(outcomeOf(() => call(options as never))).rejects.toMatchObject(
-      refusal('bad-request', /its options are \w+/),
+      refusal('bad-request', /has no option "\w+"; its options are \w+/),
     );
-});
-
-const lifetimes = 'ttl TTL ttlMS keepTTL EX px exat expireIn expiresAt ttlSeconds expiresIn maxAge ttl_ms';
-const existence = 'NX xx ifNotExists onlyIfAbsent';
-const comparisons = 'ifVersion ifMatch version versionstamp expectedVersion expected prevValue cas';
-const bounds = 'min max';
-const always = 'fencingToken dryRun dry-run';
-/** The other writes refuse every unknown option. */
-const riskyFor = {
-  put: [always, lifetimes, existence, comparisons],
-  cas: [always, lifetimes],
-  delete: [always, comparisons],
-};
-
-it.each(Object.entries(writes))('%s refuses unknown options that are unsafe to ignore', async (method, write) => {
-  const held = await client.mutex('misplaced').acquire();
-  onTestFinished(() => held.release());
-  const names = (riskyFor[method] ?? [always, lifetimes, existence, comparisons, bounds]).join(' ').split(' ');
-  const misplaced = [1000, 'EX', null, ['EX', 1], new Map([['ttlMs', 1]]), Uint8Array.of(1), held];
-  if (method !== 'delete') misplaced.push(new Date(), held.lease);
-  for (const options of [...names.map((name) => ({ [name]: 1000 })), ...misplaced])
-    await expect(write(options as never), JSON.stringify(options)).rejects.toMatchObject(refusal('bad-request'));
   expect(await client.get(KEY)).toBeUndefined();
 });
 
-it('only warns of harmless options', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  const names = [
-    'timeoutSeconds',
-    'maxRetries',
-    'requestId',
-    'traceId',
-    'label',
-    'level',
-    'comment',
-    'throttle',
-    'foo',
-    'build',
-    'leese',
-  ];
-  for (const name of names) await client.put('harmless', '1', { [name]: 1 });
-  expect(warn).toHaveBeenCalledTimes(names.length);
-  warn.mockRestore();
+it.each(Object.entries(calls))('%s refuses another argument in place of its options', async (_, call) => {
+  const held = await client.mutex('misplaced').acquire();
+  onTestFinished(() => held.release());
+  const containers = [['EX', 1], new Map([['ttlMs', 1]]), Buffer.from('a/'), Promise.resolve({})];
+  for (const options of [1000, 'EX', new Date(), AbortSignal.abort(), held, held.lease, ...containers])
+    await expect(
+      outcomeOf(() => call(options as never)),
+      inspect(options),
+    ).rejects.toMatchObject(refusal('bad-request'));
+  expect(await client.get(KEY)).toBeUndefined();
 });
 
-it('accepts harmless values in shared options, but refuses unsafe values of the same options', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  const shared = { ttlMs: 60_000, nx: 0, overwrite: true, dryRun: false, appVersion: '1.2', token: 'kvorum_abc' };
-  for (const options of [shared, new AbortController()]) {
-    await client.put('shared', '1', options);
-    expect(await client.delete('shared', options)).toMatchObject({ existed: true });
-  }
-  // The earlier warning must not let another value pass.
-  for (const options of [
-    { nx: 1 },
-    { overwrite: false },
-    { dryRun: true },
-    { expectedVersion: 0 },
-    { keepTtl: true, ex: 60 },
-  ])
-    await expect(client.put('shared', '1', options as never)).rejects.toMatchObject(refusal('bad-request'));
-  warn.mockRestore();
+it('takes an option whose value is undefined as absent', async () => {
+  const unset = { start: undefined, ttl: undefined, lock: undefined, reverse: undefined } as never;
+  await client.put('{u}/k', '1', unset);
+  expect(await client.get('{u}/k', unset)).toMatchObject({ text: '1' });
+  expect(await collect(client.keys({ ...unset, prefix: '{u}/' }))).toHaveLength(1);
+  expect(await client.delete('{u}/k', unset)).toMatchObject({ existed: true });
 });
 
-it("takes the servers from a program's configuration", async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  const config = { servers: '127.0.0.1:7', port: 3000, nodeEnv: 'test', name: 'worker:1' };
-  const module = Object.create(null, { [Symbol.toStringTag]: { value: 'Module' } }) as object;
-  for (const created of [config, Object.assign(module, config)].map(createClient)) {
-    expect(created.servers).toEqual([{ host: '127.0.0.1', port: 7 }]);
-    await created.close();
-  }
-  expect(() => createClient({ port: 3000 } as never)).toThrow(/no option "port"/);
-  warn.mockRestore();
+it.each([1, 'true', null])('refuses %j as reverse', async (reverse) => {
+  const options = { reverse } as never;
+  for (const items of [client.scan(options), client.keys(options), bucket.scan(options), bucket.keys(options)])
+    await expect(collect(items)).rejects.toMatchObject(refusal('bad-request', /reverse must be true or false/));
+});
+
+it('close refuses an unknown option, but not the arguments of an event listener', async () => {
+  const other = createClient('127.0.0.1:7');
+  await expect(other.close({ timeout: 5 } as never)).rejects.toMatchObject(refusal('bad-request', /"timeout"/));
+  await other.close(new Event('abort') as never);
+  await expect(other.get(KEY)).rejects.toMatchObject({ code: 'closed' });
 });
 
 it('refuses an option in the wrong place', async () => {

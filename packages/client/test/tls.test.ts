@@ -140,7 +140,7 @@ it.each<[ConnectOptions, string]>([
   [{ tls: { ca: ca.cert.slice(0, 200) } }, 'a damaged certificate'],
   [{ tls: { cert: ca.cert } }, 'must be given together'],
   [{ tls: { cert: ca.cert, key: otherCa.key } }, 'cannot use the certificate with its key'],
-  [{ tls: { rejectUnauthorized: false } as object }, 'tls has no option "rejectUnauthorized"'],
+  [{ tls: { rejectUnauthorized: false } as object }, 'tls of connect() has no option "rejectUnauthorized"'],
 ])('refuses invalid options (%#)', async (options, message) => {
   const error: unknown = await connect(options).catch((reason: unknown) => reason);
   expect(error).toMatchObject({ code: 'bad-request', message: expect.stringContaining(message) as unknown });
@@ -148,7 +148,7 @@ it.each<[ConnectOptions, string]>([
 });
 
 it.each<[object, string]>([
-  [{ prefix: 'a/' }, 'a token has no field "prefix"'],
+  [{ prefix: 'a/' }, 'has no option "prefix"'],
   [{ prefixes: 'a/' }, 'prefixes must be an array'],
   [{ prefixes: [] }, 'the list of prefixes is empty'],
   [{ prefixes: [''] }, 'a prefix is empty'],

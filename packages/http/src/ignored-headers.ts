@@ -1,67 +1,91 @@
 /**
- * Refuses a write with a header that its caller expects to decide what is written, and that the route would ignore. The
- * library's rules for unknown options apply to the names. Stateless.
+ * Refuses a write with a header that its caller expects to decide what is written, and that the route would ignore.
+ * Other unknown headers pass, because proxies and libraries add their own. Stateless.
  */
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Risk } from '@kvorum/client/internal';
-import { riskOf } from '@kvorum/client/internal';
 import { badRequest, quote } from './errors.ts';
 import type { Route } from './route.ts';
 
-const CONDITIONS = 'use If-Match or If-None-Match on a key, or the checks of POST /v1/txn';
+interface Purpose {
+  /** Matches the names that other stores use for the purpose, without dashes and without a vendor's prefix. */
+  readonly names: RegExp;
+  /** A repeated PUT or DELETE changes nothing more, and a deleted key has no lifetime. */
+  readonly methods: readonly string[];
+  /** The values that ask for nothing, in upper case. */
+  readonly harmless: readonly string[];
+  /** The query parameters and headers that serve the purpose. A request with one of them does what its caller wants. */
+  readonly servedBy?: readonly string[];
+  readonly remedy: string;
+}
 
-const REMEDIES: Partial<Record<Risk, string>> = {
-  comparison: CONDITIONS,
-  existence: CONDITIONS,
-  lifetime: 'use the query parameter ttl, keepTtl or lease',
-  guard: 'use the query parameters lock and token',
-  repeat: 'the header is named Idempotency-Key',
-  dryRun: 'the request would be executed as it is',
-};
-
-/**
- * The risks of an ignored header, by method. A repeated PUT or DELETE changes nothing more, and a deleted key has no
- * lifetime.
- */
-const RISKS: Record<string, readonly Risk[]> = {
-  PUT: ['comparison', 'existence', 'guard', 'dryRun', 'lifetime'],
-  POST: ['comparison', 'existence', 'guard', 'dryRun', 'lifetime', 'repeat'],
-  DELETE: ['comparison', 'guard', 'dryRun'],
-};
-
-/** The query parameter that stands for each option of the library. */
-const PARAMETERS: Partial<Record<string, string>> = { ttlMs: 'ttl', keepTtl: 'keepTtl', lease: 'lease', guard: 'lock' };
-
-/** Senders often put these before the name of an option. */
-const VENDOR_PREFIX = /^(?:x-)?(?:kvorum-)?/;
-
-/** These headers are about caches (RFC 9111), and not about the key's lifetime. */
-const UNRELATED_HEADERS = ['expires', 'max-age'];
-
-const METHOD_HEADERS = ['method', 'http-method', 'method-override', 'http-method-override'];
-const METHODS = ['GET', 'HEAD', 'PUT', 'POST', 'PATCH', 'DELETE'];
-
-/** The values that turn a header's option off. */
+const STORING = ['PUT', 'POST'];
+const WRITING = [...STORING, 'DELETE'];
 const FALSE = ['', 'F', 'FALSE'];
+const OFF = [...FALSE, '0'];
+const CONDITIONS = 'use If-Match or If-None-Match on a key, or the checks of POST /v1/txn';
+const AS_IT_IS = 'the request would be executed as it is';
+
+const PURPOSES: readonly Purpose[] = [
+  {
+    names: /^(?:ifversion|ifmatch|versionstamp|expected(?:version|value)?|prevvalue|cas|condition)$/,
+    methods: WRITING,
+    harmless: FALSE,
+    remedy: CONDITIONS,
+  },
+  {
+    names: /^(?:nx|xx|(?:only)?ifabsent|if(?:not)?exists|ifnonematch)$/,
+    methods: STORING,
+    harmless: OFF,
+    remedy: CONDITIONS,
+  },
+  { names: /^overwrite$/, methods: STORING, harmless: ['T', 'TRUE', '1'], remedy: CONDITIONS },
+  {
+    // Expires and Max-Age are about caches (RFC 9111), and not about the key's lifetime.
+    names: /^(?:(?:keep|expiration)?ttl|ttlms|ttlseconds|[ep]x(?:at)?|expir(?:e|y|ation|es?in|es?at)|lease(?:id)?)$/,
+    methods: STORING,
+    harmless: OFF,
+    servedBy: ['ttl', 'keepTtl', 'lease'],
+    remedy: 'use the query parameter ttl, keepTtl or lease',
+  },
+  {
+    names: /^(?:guard|lock|fencingtoken)$/,
+    methods: WRITING,
+    harmless: OFF,
+    servedBy: ['lock'],
+    remedy: 'use the query parameters lock and token',
+  },
+  {
+    names: /^idempotencykey$/,
+    methods: ['POST'],
+    harmless: OFF,
+    servedBy: ['idempotency-key'],
+    remedy: 'the header is named Idempotency-Key',
+  },
+  { names: /^dryrun$/, methods: WRITING, harmless: OFF, remedy: AS_IT_IS },
+  ...WRITING.map((method) => ({
+    names: /^(?:http)?method(?:override)?$/,
+    methods: [method],
+    harmless: [method, ''],
+    remedy: AS_IT_IS,
+  })),
+];
+
+/** What senders put before a name, and between its words. */
+const DECORATION = /^(?:x-)?(?:kvorum-)?|[_-]/g;
 
 export function refuseIgnoredHeaders(route: Route, headers: IncomingHttpHeaders, query: object): void {
-  const risks = RISKS[route.method];
-  if (risks === undefined) return;
-  const follows = (option: string): boolean =>
-    option === 'idempotencyKey'
-      ? headers['idempotency-key'] !== undefined
-      : Boolean((query as Record<string, unknown>)[PARAMETERS[option] ?? '']);
-  const riskOfHeader = (name: string, value: string): Risk | undefined => {
-    if (METHOD_HEADERS.includes(name)) return METHODS.includes(value) && value !== route.method ? 'dryRun' : undefined;
-    return riskOf(name, value === '0' ? 0 : !FALSE.includes(value), risks, follows);
-  };
+  if (!WRITING.includes(route.method)) return;
+  const isGiven = (name: string): boolean =>
+    Boolean(name === 'idempotency-key' ? headers[name] : (query as Record<string, unknown>)[name]);
   for (const name in headers) {
-    if (UNRELATED_HEADERS.includes(name)) continue;
     if (name === 'if-match' || name === 'if-none-match') {
       if (route.headers?.['If-Match'] !== undefined) continue;
       throw badRequest('this route does not take If-Match or If-None-Match; use the checks of POST /v1/txn');
     }
-    const risk = riskOfHeader(name.replace(VENDOR_PREFIX, ''), String(headers[name]).toUpperCase());
-    if (risk !== undefined) throw badRequest(`this route would ignore the header ${quote(name)}; ${REMEDIES[risk]}`);
+    const plainName = name.replaceAll(DECORATION, '');
+    const purpose = PURPOSES.find(({ names, methods }) => methods.includes(route.method) && names.test(plainName));
+    if (purpose === undefined || purpose.servedBy?.some(isGiven) === true) continue;
+    if (!purpose.harmless.includes(String(headers[name]).toUpperCase()))
+      throw badRequest(`this route would ignore the header ${quote(name)}; ${purpose.remedy}`);
   }
 }

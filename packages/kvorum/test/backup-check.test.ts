@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { verifyBackup } from '@kvorum/client';
 import { keyOfId } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { asStored } from '@kvorum/client/internal';
 import { ALL_ATTACHMENTS_SAVED, encodeBlock } from '../../client/src/backup/backup-file.ts';
 import { MissingPages } from '../../client/src/backup/missing-pages.ts';
@@ -37,59 +37,11 @@ it('verifyBackup describes a whole backup and rejects a truncated one, in each f
   await expect(verifyBackup(FIXTURE, { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'cancelled' });
 });
 
-it('client.verify checks a backup argument, and points to verifyBackup for an unsupported one', async () => {
+it('client.verify refuses a backup, which it would not check', async () => {
   const client = await startClient();
-  for (const whole of formsOf(FIXTURE)) expect(await client.verify(whole)).toMatchObject({ differing: 0 });
-  for (const cut of formsOf(FIXTURE.subarray(0, -10))) await expect(client.verify(cut)).rejects.toThrow('truncated');
-  for (const other of [{ file: 'backup' }, new Blob([FIXTURE]), Promise.resolve(FIXTURE)])
-    await expect(client.verify(other)).rejects.toThrow('call verifyBackup()');
-});
-
-it(
-  "client.verify and client.backup ignore an application's settings, unless one of them names a backup",
-  { tags: 'release' },
-  async () => {
-    const client = await startClient();
-    const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-    onTestFinished(() => emitWarning.mockRestore());
-    const [file, url, , , , open] = formsOf(FIXTURE);
-    const read = vi.fn();
-    const harmless = [
-      null,
-      false,
-      true,
-      0,
-      'daily',
-      '/healthz',
-      '\0',
-      tmpdir(),
-      import.meta.filename,
-      process.stdout,
-      read,
-    ];
-    for (const name of ['backup', 'file', 'path', 'read', 'stream'])
-      for (const value of [...harmless, { enabled: true }, Buffer.from('key'), new URL('https://example.test/a')])
-        expect(await client.verify({ [name]: value })).toMatchObject({ differing: 0 });
-    expect(await client.verify(new Map([['path', 'x']]))).toMatchObject({ differing: 0 });
-    expect(read).not.toHaveBeenCalled();
-    const stream = open();
-    onTestFinished(() => void stream.destroy());
-    for (const value of [file, url, FIXTURE, stream, 'missing/friday.kvorum'])
-      await expect(client.verify({ backup: value })).rejects.toThrow('call verifyBackup()');
-    for (const onWait of [true, false, 'log', {}])
-      expect(await verifyBackup(client.backup({ onWait }))).toMatchObject({ keys: 0 });
-  },
-);
-
-it('client.verify applies the options after a backup to its check and to the comparison of replicas', async () => {
-  const client = await startClient();
-  // The comparison reports its progress every 1,000 keys.
-  await Promise.all(Array.from({ length: 1000 }, (_, i) => client.put(`key-${i}`, 'value')));
-  const truncated = FIXTURE.subarray(0, -10);
-  await expect(client.verify(truncated, { signal: AbortSignal.abort() })).rejects.toMatchObject({ code: 'cancelled' });
-  const onProgress = vi.fn();
-  expect(await client.verify(FIXTURE, { onProgress })).toMatchObject({ keys: 1000 });
-  expect(onProgress).toHaveBeenCalledWith(1000);
+  const [file] = formsOf(FIXTURE);
+  for (const backup of [...formsOf(FIXTURE), { file }, new Blob([FIXTURE]), Promise.resolve(FIXTURE)])
+    await expect(client.verify(backup)).rejects.toMatchObject({ code: 'bad-request' });
 });
 
 it.each([1, 2])('restores a void link unchanged from a new backup of %i partitions', async (partitions) => {

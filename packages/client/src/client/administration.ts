@@ -44,10 +44,7 @@ import { restoreInto } from '../backup/restore.ts';
 import { CollectionTtls, ttlsFromBackup, ttlsFromNow } from '../backup/restored-ttls.ts';
 import type { SummaryOptions } from '../backup/summary.ts';
 import { reportSummary, reportTokens } from '../backup/summary.ts';
-import type { BackupSource } from '../backup/verify-backup.ts';
-import { isMeantAsBackup, refuseNamedBackup } from '../backup/backup-argument.ts';
-import { verifyBackup } from '../backup/verify-backup.ts';
-import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../calls/options/unknown-options.ts';
+import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import type { Verification } from '../backup/verify.ts';
 import { verifyGroups } from '../backup/verify.ts';
 import { WaitNotices } from '../backup/wait-notices.ts';
@@ -68,11 +65,11 @@ export function clusterCalls(context: ClientContext): Client['cluster'] {
     ...historyAdministration(context, (options) => clusterContext(context, options)),
     ...quotaAdministration(context, (options) => clusterContext(context, options)),
     enforceSecurity: async (options = {}) => {
-      refuseRiskyOptions('cluster.enforceSecurity', options, known.wait, { risks: ['dryRun'] });
+      refuseUnknownOptions('cluster.enforceSecurity', options, known.wait);
       return enforceSecurity(await clusterContext(context, options));
     },
     finalize: async (options = {}) => {
-      refuseRiskyOptions('cluster.finalize', options, known.call, { risks: ['dryRun'] });
+      refuseUnknownOptions('cluster.finalize', options, known.call);
       return finalizeUpgrade(await clusterContext(context, options));
     },
   };
@@ -90,9 +87,8 @@ export async function* backUp(
   client: Pick<Client, 'get'>,
   options: TakeBackupOptions & SummaryOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  warnOfUnknownOptions<TakeBackupOptions>('backup', options, { ...TOKEN_OPTIONS, snapshot: true, onWait: true });
-  // A value that is no function may be one of the application's own settings.
-  const onWait = typeof options.onWait === 'function' ? options.onWait : warnOfWait;
+  refuseUnknownOptions<TakeBackupOptions>('backup', options, { ...TOKEN_OPTIONS, snapshot: true, onWait: true });
+  const { onWait = warnOfWait } = options;
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
   const needsSnapshot = checkFlag('snapshot', options.snapshot);
   // A stale layout would leave out quotas.
@@ -132,12 +128,13 @@ export async function restore(
   read: () => AsyncIterable<Uint8Array>,
   options: RestoreOptions & SummaryOptions,
 ): Promise<number> {
-  refuseRiskyOptions<RestoreOptions>(
-    'restore',
-    options,
-    { ...TOKEN_OPTIONS, restartTtls: true, ttlsFromBackup: true, quotas: true, settings: true },
-    { risks: ['dryRun', 'scope'] },
-  );
+  refuseUnknownOptions<RestoreOptions>('restore', options, {
+    ...TOKEN_OPTIONS,
+    restartTtls: true,
+    ttlsFromBackup: true,
+    quotas: true,
+    settings: true,
+  });
   const { core } = context;
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
   const wantsQuotas = checkFlag('quotas', options.quotas) ?? true;
@@ -215,20 +212,8 @@ function warnOfWait(message: string): void {
 }
 
 /** A caller in JavaScript may pass a backup in place of `options`. Its options are then `afterBackup`. */
-export async function verify(
-  context: ClientContext,
-  options: BackupOptions,
-  afterBackup?: unknown,
-): Promise<Verification> {
-  // Without this check, a caller in JavaScript would take the replicas' result for that of its backup.
-  if (isMeantAsBackup(options)) {
-    // Anything but an object is ignored, such as the index that `Array.map` passes.
-    const given: BackupOptions = typeof afterBackup === 'object' && afterBackup !== null ? afterBackup : {};
-    await verifyBackup(options as BackupSource, { signal: given.signal });
-    return verify(context, given);
-  }
-  warnOfUnknownOptions('verify', options, known.progress);
-  await refuseNamedBackup(options);
+export async function verify(context: ClientContext, options: BackupOptions): Promise<Verification> {
+  refuseUnknownOptions('verify', options, known.progress);
   if (context.core.layout === undefined) await context.ready(options);
   const { groups } = context.core.layout as Layout;
   const ofKeys = groups.filter(({ id }) => id !== METADATA_GROUP);
@@ -247,7 +232,7 @@ function backupSettings(context: ClientContext, options: BackupOptions) {
 }
 
 export async function inspect(context: ClientContext, address: Address, options: CallOptions): Promise<NodeStatus> {
-  warnOfUnknownOptions('inspect', options, known.call);
+  refuseUnknownOptions('inspect', options, known.call);
   const { core, connections } = context;
   const request = asking(core, address, { type: 'status' }, context.timeoutOf(options));
   const { answer } = await toPromise(request, options.signal, 'the status request');

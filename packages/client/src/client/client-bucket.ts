@@ -2,7 +2,7 @@
 import type { Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { isIndexKey } from '@kvorum/common/internal';
-import { badArgument, badRequest, checkLimit, checkOptions } from '../calls/options/arguments.ts';
+import { badArgument, badRequest, checkLimit, isPlainObject } from '../calls/options/arguments.ts';
 import type { Client } from './client.ts';
 import type { RevertOptions, RevertResult } from '../calls/history-calls.ts';
 import type { BucketRevertOptions } from '../history/revert.ts';
@@ -280,7 +280,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   }
 
   async revert(key: string, version: Version, options: RevertOptions = {}): Promise<RevertResult> {
-    checkOptions(options);
+    if (!isPlainObject(options)) throw badArgument('options must be an object', options);
     const format = this.#format;
     const check = (value: Uint8Array) => format.entryOf(key, { version, value });
     const commit = this.#indexed?.commitOf(format.fullKey(key));
@@ -370,8 +370,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
 
   #withTarget<Options extends Pick<BucketWatchOptions, 'key' | 'prefix'>>(method: string, options: Options) {
     const format = this.#format;
-    if (typeof options !== 'object' || options === null)
-      throw badArgument(`${method} takes options such as { key } or { prefix }`, options);
+    if (!isPlainObject(options)) throw badArgument(`${method} takes options such as { key } or { prefix }`, options);
     const { key, prefix, ...rest } = options;
     if (key !== undefined && prefix !== undefined)
       throw badRequest(`${method} takes either { key } or { prefix }, or neither for the whole bucket`);
@@ -382,7 +381,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
 
   #rangeOf(options: BucketScanOptions): ScanOptions {
     const format = this.#format;
-    const { prefix = '', from, to, cursor } = checkOptions(options);
+    const { prefix = '', from, to, cursor } = options;
     const full = (bound: string | undefined, what: string): string | undefined =>
       bound === undefined ? undefined : format.fullBound(bound, what);
     return {

@@ -148,8 +148,7 @@ export interface CloseOptions {
  * - `foreign-session`: the session belongs to another cluster, or has seen revisions that this cluster lacks.
  * - `unsupported`, `unsupported-version`: the group's protocol or the servers' release does not support the operation.
  *
- * A write refuses well-known options of other stores, such as `nx`. It ignores other unknown options, with one process
- * warning (code `KVORUM_UNKNOWN_OPTION`).
+ * Every call refuses an option that it does not know. An option whose value is `undefined` counts as absent.
  */
 export interface Client
   extends

@@ -9,6 +9,7 @@ import type { Seen } from '../core/index.ts';
 import type { BackupRecordUpdate } from '../backup/backup-record.ts';
 import type { ClientTimings } from '../core/index.ts';
 import {
+  badArgument,
   badRequest,
   checkLocalPort,
   checkOptions,
@@ -24,13 +25,12 @@ import { ClientContext } from '../calls/context.ts';
 import { resolveCredentials } from './credentials.ts';
 import type { RangeOptions, ScanResult } from '../calls/key-value.ts';
 import { NetworkClient } from './network-client.ts';
-import type { Risk } from '../calls/options/risky-options.ts';
 import { parseToken } from '../calls/options/session-token.ts';
 import type { Target } from '../calls/options/target.ts';
 import { resolveTarget, URL_VARIABLE } from '../calls/options/target.ts';
 import { variableNotes } from './variable-notes.ts';
 import { dialerTransport, webSocketTransport } from '../calls/connections/transport.ts';
-import { refuseRiskyOptions } from '../calls/options/unknown-options.ts';
+import { refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import { wholeScope } from '../calls/client-scope.ts';
 
 /**
@@ -207,12 +207,9 @@ function newClient(given: Arguments): Client {
 }
 
 function rootClientOf(target: Target, given: Arguments): NetworkClient {
-  const { method, servers, options, extra, keepAlive } = given;
+  const { method, options, extra, keepAlive } = given;
+  refuseUnknownOptions(method, options, CONNECT_OPTIONS, extra);
   const credentials = resolveCredentials(options, target, process.env);
-  const risks: Risk[] = ['address', 'keyspace', 'dryRun'];
-  if (credentials === undefined) risks.push('tls');
-  if (credentials?.().token === undefined) risks.push('credential');
-  refuseRiskyOptions(method, options, CONNECT_OPTIONS, { risks, extra, beside: { servers } });
   const transport = webSocketTransport({
     credentials,
     localPort: checkLocalPort(options.localPort),
@@ -231,9 +228,9 @@ function rootClientOf(target: Target, given: Arguments): NetworkClient {
   );
 }
 
-export function nameOf(options: ConnectOptions): string {
-  // The options may be the application's own settings, so no value of `name` is refused.
-  return toClientName(typeof options.name === 'string' ? options.name : (process.env[NAME_VARIABLE] ?? ''));
+export function nameOf({ name = process.env[NAME_VARIABLE] ?? '' }: ConnectOptions): string {
+  if (typeof name !== 'string') throw badArgument('name must be a string', name);
+  return toClientName(name);
 }
 
 export function settingsOf(

@@ -17,6 +17,7 @@ import type { ConnectOptions, TlsOptions } from './client.ts';
 import { hideTokens, isTokenSyntax } from '../calls/options/secret.ts';
 import type { Environment, Target } from '../calls/options/target.ts';
 import { urlNameOf } from '../calls/options/target.ts';
+import { refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 
 type Source = () => string;
 
@@ -34,7 +35,7 @@ const TOKEN: Kind = { option: 'token', noun: 'token', parse: parseAccessToken };
 
 const CA_VARIABLE = 'KVORUM_CA_FILE';
 const TOKEN_VARIABLE = 'KVORUM_TOKEN_FILE';
-const TLS_OPTIONS: readonly string[] = ['ca', 'caFile', 'cert', 'certFile', 'key', 'keyFile'];
+const TLS_OPTIONS = { ca: true, caFile: true, cert: true, certFile: true, key: true, keyFile: true } as const;
 
 /** Returns undefined for plaintext. Throws `bad-request` for settings that are invalid or contradict each other. */
 export function resolveCredentials(
@@ -81,17 +82,11 @@ export function resolveCredentials(
   return () => ({ context: context(), token: token?.() });
 }
 
-/**
- * Unlike other options, an unknown one is an error here: `rejectUnauthorized` or a misspelled `ca` must not seem to
- * work.
- */
 function checkTlsOptions(tls: unknown): TlsOptions {
   if (tls === undefined || typeof tls === 'boolean') return {};
   if (typeof tls !== 'object' || tls === null) throw badRequest('tls must be true, false or an object');
-  const [unknown] =
-    Object.entries(tls).find(([name, value]) => value !== undefined && !TLS_OPTIONS.includes(name)) ?? [];
-  if (unknown === undefined) return tls;
-  throw badRequest(`tls has no option "${unknown}"; its options are ${TLS_OPTIONS.join(', ')}`);
+  refuseUnknownOptions<TlsOptions>('the option tls of connect', tls, TLS_OPTIONS);
+  return tls;
 }
 
 function sourceOf({ option, noun, parse }: Kind, content: unknown, file: unknown): Source | undefined {

@@ -11,7 +11,7 @@ import type { ConnectionEvent, Seen } from '../core/index.ts';
 import type { Tokens } from '../cluster/access/access.ts';
 import { tokenManagement } from '../cluster/access/token-management.ts';
 import { backUp, clusterCalls, clusterContext, inspect, restore, setMarks, verify } from './administration.ts';
-import { badArgument, checkFlag } from '../calls/options/arguments.ts';
+import { badArgument, checkFlag, isPlainObject } from '../calls/options/arguments.ts';
 import type { BackupOptions, RestoreOptions, TakeBackupOptions } from '../backup/backup.ts';
 import type { BackupRecordUpdate } from '../backup/backup-record.ts';
 import { updateBackupRecord } from '../backup/backup-record.ts';
@@ -86,7 +86,7 @@ import { outsideAttempts, refuseInAttempt } from '../calls/boundary/enclosing-at
 import { runTransaction } from '../records/transactions/run-transaction.ts';
 import type { Atomic, Transaction, TransactionOptions } from '../records/transactions/transactions.ts';
 import { UpdateQueue } from '../records/transactions/update-queue.ts';
-import { known, refuseExtra, refuseUnknownOptions, warnOfUnknownOptions } from '../calls/options/unknown-options.ts';
+import { known, refuseExtra, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import type { Verification } from '../backup/verify.ts';
 import { openMirror } from '../coordination/watch/open-mirror.ts';
 import { OpenWatch } from '../coordination/watch/open-watch.ts';
@@ -146,7 +146,7 @@ export class NetworkClient implements Client {
   // ---- namespaces ----
 
   namespace(prefix: string, options?: NamespaceOptions): Namespace {
-    refuseExtra('namespace', options, undefined);
+    refuseUnknownOptions('namespace', options, { allowOverlap: true });
     const { context, keyScope, shutdown } = this.#scope;
     const requiresSeparator = checkFlag('allowOverlap', options?.allowOverlap) !== true;
     return new NetworkClient(
@@ -212,7 +212,7 @@ export class NetworkClient implements Client {
     options: WriteOptions = NO_OPTIONS,
     extra?: unknown,
   ): Promise<CasResult> {
-    const create = (): BasicCommand => casCommand(this.#scope.keyScope, key, expectation, next, options);
+    const create = (): BasicCommand => casCommand(this.#scope.keyScope, key, expectation, next);
     return this.#keyCalls.write('cas', key, create, options, extra, casResult);
   }
 
@@ -234,7 +234,7 @@ export class NetworkClient implements Client {
 
   deletePrefix(prefix: Bytes, options: DeletePrefixOptions = {}, extra?: unknown): Promise<DeletePrefixResult> {
     return this.#boundary.run('deletePrefix', prefix, () => {
-      refuseExtra('deletePrefix', extra, options);
+      refuseExtra('deletePrefix', extra);
       refuseInAttempt(this.#context);
       return deletePrefix(this.#scope, prefix, options);
     });
@@ -310,7 +310,7 @@ export class NetworkClient implements Client {
 
   revert(key: Bytes, version: Version, options: RevertOptions = {}, extra?: unknown): Promise<RevertResult> {
     return this.#boundary.run('revert', key, () => {
-      refuseExtra('revert', extra, options);
+      refuseExtra('revert', extra);
       refuseInAttempt(this.#context);
       return revert(this.#scope, key, version, options);
     });
@@ -318,7 +318,7 @@ export class NetworkClient implements Client {
 
   revertPrefix(prefix: Bytes, options: RevertPrefixOptions, extra?: unknown): Promise<RevertPrefixResult> {
     return this.#boundary.run('revertPrefix', prefix, () => {
-      refuseExtra('revertPrefix', extra, options);
+      refuseExtra('revertPrefix', extra);
       if (options?.dryRun !== true) refuseInAttempt(this.#context);
       return revertPrefix(this.#scope, prefix, options);
     });
@@ -352,7 +352,7 @@ export class NetworkClient implements Client {
 
   lease(options: LeaseOptions, extra?: unknown): Promise<Lease> {
     return this.#boundary.run('lease', undefined, () => {
-      refuseExtra('lease', extra, options);
+      refuseExtra('lease', extra);
       return grantLease(this.#leaseContext, options);
     });
   }
@@ -388,14 +388,14 @@ export class NetworkClient implements Client {
 
   restore(read: () => AsyncIterable<Uint8Array>, options: RestoreOptions = {}, extra?: unknown): Promise<number> {
     return this.#boundary.run('restore', undefined, () => {
-      refuseExtra('restore', extra, options, ['dryRun', 'scope']);
+      refuseExtra('restore', extra);
       refuseInAttempt(this.#context);
       return restore(this.#wholeCluster, read, options);
     });
   }
 
-  verify(options: BackupOptions = {}, afterBackup?: unknown): Promise<Verification> {
-    return this.#boundary.run('verify', undefined, () => verify(this.#wholeCluster, options, afterBackup));
+  verify(options: BackupOptions = {}): Promise<Verification> {
+    return this.#boundary.run('verify', undefined, () => verify(this.#wholeCluster, options));
   }
 
   inspect(address: Address, options: CallOptions = {}): Promise<NodeStatus> {
@@ -464,22 +464,31 @@ export class NetworkClient implements Client {
     return this.#context.core.leaderOf(group);
   }
 
-  status(): AsyncIterableIterator<ConnectionEvent> {
+  status(options?: unknown): AsyncIterableIterator<ConnectionEvent> {
+    refuseUnknownOptions('status', options, {});
     return statusEvents(this.#scope);
   }
 
   ready(options: CallOptions = {}): Promise<Layout> {
-    warnOfUnknownOptions('ready', options, known.call);
-    return this.#boundary.run('ready', undefined, () => this.#context.ready(options), 'waiting');
+    const start = (): Promise<Layout> => {
+      refuseUnknownOptions('ready', options, known.call);
+      return this.#context.ready(options);
+    };
+    return this.#boundary.run('ready', undefined, start, 'waiting');
   }
 
   close(options?: CloseOptions): Promise<void> {
-    // When it is used as an event listener, this method receives arguments that are not options.
-    const { timeoutMs, force } = options ?? {};
-    warnOfUnknownOptions('close', options, { timeoutMs: true, force: true });
-    if (timeoutMs === undefined || (typeof timeoutMs === 'number' && timeoutMs >= 0))
-      return this.#scope.shutdown.close(timeoutMs, force === true);
-    return rejectInCaller(badArgument('timeoutMs must be a number from 0 on', timeoutMs), 'close');
+    try {
+      // When it is used as an event listener, this method receives arguments that are not options.
+      const given: CloseOptions = isPlainObject(options) ? options : {};
+      refuseUnknownOptions('close', given, { timeoutMs: true, force: true });
+      const { timeoutMs, force } = given;
+      if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs >= 0))
+        throw badArgument('timeoutMs must be a number from 0 on', timeoutMs);
+      return this.#scope.shutdown.close(timeoutMs, checkFlag('force', force) === true);
+    } catch (error) {
+      return rejectInCaller(error as KvorumError, 'close');
+    }
   }
 
   [Symbol.asyncDispose](): Promise<void> {

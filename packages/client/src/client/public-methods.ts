@@ -124,7 +124,7 @@ function wrap(
   const kind: CallKind = WAITING.has(name) ? 'waiting' : 'finite';
   methods[name] = (...args: unknown[]): unknown => {
     const start = () => {
-      if (argumentCount > 0) refuseExtra(operation, args[argumentCount], args[argumentCount - 1]);
+      if (argumentCount > 0) refuseExtra(operation, args[argumentCount]);
       return method.apply(target, name === 'run' || name === 'update' ? args.map(keepingErrors) : args);
     };
     if (!ITERATING.has(name)) return boundary.run(operation, keyOf(args[0]), start, kind);

@@ -14,15 +14,17 @@ import { isTracing, traceCall } from '../calls/boundary/tracing.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { Bytes, GetManyOptions, GetOptions, GetResult, WriteOptions } from '../calls/key-value.ts';
 import { badRequest } from '../calls/options/arguments.ts';
-import { known, warnOfUnknownOptions } from '../calls/options/unknown-options.ts';
+import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import { getMany } from './reads/get-many.ts';
 import { refuseInAttempt } from '../calls/boundary/enclosing-attempts.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
-import { checkWriteOptions, isPlainWrite, writeWithOptions } from './writes/key-writes.ts';
+import { isPlainWrite, writeWithOptions } from './writes/key-writes.ts';
 import { wantsStored } from '../calls/boundary/large-redis-values.ts';
 
 /** The default of a call's options, which needs no check. */
 export const NO_OPTIONS = {};
+
+const WRITE_OPTIONS = { ...known.write, ...known.internal };
 
 type Send = <Result>(
   method: string,
@@ -49,14 +51,18 @@ export class KeyCalls {
   }
 
   get(key: Bytes, options: GetOptions): Promise<GetResult | undefined> {
-    warnOfUnknownOptions('get', options, known.get);
+    try {
+      if (options !== NO_OPTIONS) refuseUnknownOptions('get', options, known.get);
+    } catch (error) {
+      return this.#reject('get', key, error);
+    }
     const convert = wantsStored(options) ? storedResult : getResult;
     return this.#call('get', key, () => ({ type: 'get', key: this.#scope.keyScope.key(key) }), options, convert);
   }
 
   /** The caller has passed the boundary. */
   getMany(keys: readonly Bytes[], options: GetManyOptions): Promise<(GetResult | undefined)[]> {
-    warnOfUnknownOptions('getMany', options, known.getMany);
+    refuseUnknownOptions('getMany', options, known.getMany);
     const isList: boolean = Array.isArray(keys);
     if (!isList) throw badRequest('getMany takes an array of keys');
     return getMany(this.#scope, keys, options);
@@ -72,14 +78,19 @@ export class KeyCalls {
   ): Promise<Result> {
     try {
       refuseInAttempt(this.#scope.context);
-      if (options !== NO_OPTIONS || extra !== undefined) checkWriteOptions(method, options, extra);
+      if (options !== NO_OPTIONS || extra !== undefined)
+        refuseUnknownOptions<object>(method, options, method === 'delete' ? known.repeatable : WRITE_OPTIONS, extra);
     } catch (error) {
-      return this.#boundary.run(method, key, () => {
-        throw error;
-      });
+      return this.#reject(method, key, error);
     }
     if (isPlainWrite(options)) return this.#call(method, key, create, options, convert);
     return this.#boundary.run(method, key, () => writeWithOptions(this.#scope, create, options, convert));
+  }
+
+  #reject(method: string, key: Bytes, error: unknown): Promise<never> {
+    return this.#boundary.run(method, key, () => {
+      throw error;
+    });
   }
 }
 

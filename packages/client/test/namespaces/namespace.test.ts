@@ -218,7 +218,7 @@ describe('an error', () => {
     await expect(view.put('k', 'v', { nx: true })).rejects.toMatchObject(refusal('bad-request', /"nx"/));
     await expect(view.put('k', 'v', {}, { ttlMs: 1000 })).rejects.toMatchObject(refusal('bad-request', /too many/));
     await expect(outcomeOf(() => view.namespace('a/', { ttlMs: 1000 }))).rejects.toMatchObject(refusal('bad-request'));
-    expect(['a/', 'b/'].map(view.namespace, view).map(({ prefix }) => prefix)).toEqual(['e/a/', 'e/b/']);
+    await expect(outcomeOf(() => view.namespace('tenant/', 42))).rejects.toMatchObject(refusal('bad-request'));
   });
 });
 

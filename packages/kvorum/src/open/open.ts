@@ -1,7 +1,7 @@
 /** `open`: checks its arguments, and connects to a cluster or to the embedded server of a directory. */
 import type { Client, ConnectOptions } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
-import { connectAllowingExit, openDirectory, refuseUnknownOptions } from '@kvorum/client/internal';
+import { connectAllowingExit, isPlainObject, openDirectory, refuseUnknownOptions } from '@kvorum/client/internal';
 import { parseLocation, temporaryDirectory } from './location.ts';
 
 /** The path or `file:` URL of a directory, or a connection URL. */
@@ -79,9 +79,4 @@ export async function open(...args: [first?: unknown, second?: OpenOptions | und
 /** Every bundler and file tracer follows an import. A program that finds the installed server never loads this one. */
 async function importPackedServer(): Promise<string | undefined> {
   return (await import('./packed-server.ts')).PACKED_SERVER;
-}
-
-/** Also true for an object of another realm, as in Jest. */
-function isPlainObject(value: unknown): value is object {
-  return Object.prototype.toString.call(value) === '[object Object]';
 }

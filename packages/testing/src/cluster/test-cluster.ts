@@ -5,6 +5,7 @@
  */
 import type { Bytes, Client } from '@kvorum/client';
 import { createClientOver, KvorumError, SystemClock } from '@kvorum/client';
+import { refuseUnknownOptions } from '@kvorum/client/internal';
 import type { Dialer } from '@kvorum/common';
 import { isSameAddress } from '@kvorum/common';
 import { PeerNetwork } from './peer-network.ts';
@@ -27,8 +28,7 @@ const START_POLLS_MAX = 15_000;
  * @throws A `KvorumError` with the code `bad-request` for an invalid option.
  */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  if (typeof options !== 'object' || options === null)
-    throw new KvorumError('bad-request', 'startTestCluster takes an object of options, such as { nodes: 5 }');
+  refuseUnknownOptions('startTestCluster', options, { nodes: true, partitions: true, replication: true });
   const clusterSize = checkCount('nodes', options.nodes ?? 3, NODES_MAX);
   const cluster = new InProcessCluster({
     clusterSize,
@@ -69,6 +69,7 @@ class InProcessCluster implements TestCluster {
 
   async connect(options: TestClientOptions = {}): Promise<Client> {
     this.#checkOpen();
+    refuseUnknownOptions("a test cluster's connect", options, { timeoutMs: true, after: true });
     const client = this.#newClient(options);
     await client.ready();
     return client;

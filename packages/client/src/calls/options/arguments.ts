@@ -49,6 +49,7 @@ export function keyRange({ prefix = '', from = '', to }: RangeOptions): KeyRange
 
 /** Returns the part of the range that follows the cursor, in the direction of the scan. */
 export function scanRange({ cursor, reverse, ...options }: ScanOptions): KeyRange {
+  checkFlag('reverse', reverse);
   const range = keyRange(options);
   const { from, to } = options;
   const hasBounds = from !== undefined && to !== undefined;
@@ -126,6 +127,11 @@ function asciiBytes(text: string): Uint8Array | undefined {
  */
 function plain({ buffer, byteOffset, length }: Buffer): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length);
+}
+
+/** False for arrays, dates, maps, promises and the like. True for an object of another realm, as in Jest. */
+export function isPlainObject(value: unknown): value is Record<string, unknown> {
+  return Object.prototype.toString.call(value) === '[object Object]';
 }
 
 export function checkOptions<Options>(options: Options): Options {

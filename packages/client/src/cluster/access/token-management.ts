@@ -12,25 +12,16 @@ import { submitAccess } from '../changes/submit.ts';
 import type { ClusterContext } from '../status/survey.ts';
 import { lacksSeparator } from '../../calls/options/key-scope.ts';
 import { generateToken, hideTokens } from '../../calls/options/secret.ts';
-import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import type { EnforceResult, TokenRequest, Tokens } from './access.ts';
 import { awaitEnforced, awaitSpread } from './await-spread.ts';
 
-const FIELDS: readonly string[] = [
-  'name',
-  'role',
-  'prefixes',
-  'allowOverlap',
-  'expiresAtMs',
-] satisfies (keyof TokenRequest)[];
+const FIELDS = { name: true, role: true, prefixes: true, allowOverlap: true, expiresAtMs: true } as const;
 
 export function tokenManagement(contextOf: (options: ClusterOptions) => Promise<ClusterContext>): Tokens {
   return {
     async create(request, options = {}) {
-      refuseRiskyOptions('tokens.create', options, known.wait, {
-        risks: ['dryRun', 'scope', 'lifetime'],
-        beside: request,
-      });
+      refuseUnknownOptions('tokens.create', options, known.wait);
       const grant = checkGrant(request);
       const context = await contextOf(options);
       const { token, hash } = generateToken();
@@ -41,12 +32,12 @@ export function tokenManagement(contextOf: (options: ClusterOptions) => Promise<
     },
 
     async list(options = {}) {
-      warnOfUnknownOptions('tokens.list', options, known.wait);
+      refuseUnknownOptions('tokens.list', options, known.wait);
       return (await submitAccess(await contextOf(options), { type: 'list' })).tokens;
     },
 
     async revoke(name, options = {}) {
-      refuseRiskyOptions('tokens.revoke', options, known.wait, { risks: ['dryRun'] });
+      refuseUnknownOptions('tokens.revoke', options, known.wait);
       checkName(name);
       const context = await contextOf(options);
       // The reply to a revocation cannot tell whether the token existed, because the request may have been retried.
@@ -67,9 +58,7 @@ export async function enforceSecurity(context: ClusterContext): Promise<EnforceR
 
 function checkGrant(request: unknown): Omit<TokenInfo, 'createdAtMs'> {
   if (typeof request !== 'object' || request === null) throw badArgument('tokens.create takes { name, role }', request);
-  // Ignoring a misspelled restriction would grant more than the caller intends.
-  const unknown = Object.keys(request).find((field) => !FIELDS.includes(field));
-  if (unknown !== undefined) throw badRequest(`a token has no field "${unknown}"; its fields are ${FIELDS.join(', ')}`);
+  refuseUnknownOptions('the request of tokens.create', request as TokenRequest, FIELDS);
   const { name, role, prefixes, allowOverlap, expiresAtMs } = request as TokenRequest;
   checkName(name);
   const isList: boolean = prefixes === undefined || Array.isArray(prefixes);

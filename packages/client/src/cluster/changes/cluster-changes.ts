@@ -6,7 +6,7 @@ import type { ClusterChange, GroupLayout, NodeId } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { nodeNames } from '@kvorum/common/internal';
 import { badRequest } from '../../calls/options/arguments.ts';
-import { known, refuseRiskyOptions, warnOfUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { awaitChange } from './await-change.ts';
 import { canStop } from './can-stop.ts';
 import { describePlan, hasNode, majorityHostsOf } from './change-plan.ts';
@@ -36,7 +36,8 @@ const LOST_AFTER_MS = 3000;
 export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<ClusterContext>): ClusterChanges {
   return {
     async plan(request, options = {}) {
-      warnOfUnknownOptions('cluster.plan', options, known.wait);
+      refuseUnknownOptions('cluster.plan', options, known.wait);
+      refuseUnknownOptions('the request of cluster.plan', request, REQUEST_FIELDS);
       const context = await contextOf(options);
       const before = await surveyBeforeChange(context);
       const change = await resolveChange(context, before.layout, request);
@@ -44,8 +45,8 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     },
 
     async change(request, options = {}) {
-      refuseRiskyOptions('cluster.change', options, known.progress, { risks: ['dryRun'] });
-      refuseRiskyOptions('the request of cluster.change', request, REQUEST_FIELDS, { risks: ['dryRun'] });
+      refuseUnknownOptions('cluster.change', options, known.progress);
+      refuseUnknownOptions('the request of cluster.change', request, REQUEST_FIELDS);
       const context = await contextOf(options);
       const before = await surveyBeforeChange(context);
       const change = await resolveChange(context, before.layout, request);
@@ -56,17 +57,17 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     },
 
     async progress(options = {}) {
-      warnOfUnknownOptions('cluster.progress', options, known.wait);
+      refuseUnknownOptions('cluster.progress', options, known.wait);
       return describeProgress(await survey(await contextOf(options)));
     },
 
     async canStop(node, options = {}) {
-      warnOfUnknownOptions('cluster.canStop', options, known.wait);
+      refuseUnknownOptions('cluster.canStop', options, known.wait);
       return canStop(await contextOf(options), node);
     },
 
     async planRecovery(options = {}) {
-      warnOfUnknownOptions('cluster.planRecovery', options, known.wait);
+      refuseUnknownOptions('cluster.planRecovery', options, known.wait);
       const context = await contextOf(options);
       const survivors = await survey(context, LOST_AFTER_MS);
       const plan = requireLoss(survivors);
@@ -78,7 +79,7 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     },
 
     async recover(confirmed, options = {}) {
-      refuseRiskyOptions('cluster.recover', options, known.progress, { risks: ['dryRun'] });
+      refuseUnknownOptions('cluster.recover', options, known.progress);
       const context = await contextOf(options);
       const survivors = await survey(context, LOST_AFTER_MS);
       const plan = requireLoss(survivors);

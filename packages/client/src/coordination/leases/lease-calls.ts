@@ -13,8 +13,8 @@ import { LeaseHandle } from './lease-handle.ts';
 import type { Lease, LeaseInfo, LeaseOptions, Leases, RequestOptions } from './leases.ts';
 
 export async function grantLease(context: LeaseContext, options: LeaseOptions, home?: GroupId): Promise<Lease> {
-  const ttlMs = checkLeaseTtl(options ?? {});
   refuseUnknownOptions('lease', options, { ...known.wait, ttlMs: true, renew: true, ...known.internal });
+  const ttlMs = checkLeaseTtl(options ?? {});
   const { renew = true, idempotency } = options;
   if (typeof renew !== 'boolean') throw badArgument('renew must be a boolean', renew);
   const { engine } = context;

@@ -22,7 +22,7 @@ import { storedResult, unexpected, withKeyText, withText } from '../../calls/bou
 import type { AskForPage, Scanned } from './scan.ts';
 import { countGroups, scanGroups } from './scan.ts';
 import { runReads, wantsSnapshot } from './snapshot-reads.ts';
-import { known, warnOfUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { KeyScope } from '../../calls/options/key-scope.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
 import { addressesOf, GroupSplitError } from '../../core/routing/addresses.ts';
@@ -31,7 +31,7 @@ export async function* scanValues(
   scope: ClientScope,
   options: ScanOptions,
 ): AsyncGenerator<ScanResult, void, undefined> {
-  warnOfUnknownOptions('scan', options, known.scan);
+  refuseUnknownOptions('scan', options, known.scan);
   for await (const entry of scan(scope, options, 'values')) yield scanResultOf(entry, withText, scope.keyScope);
 }
 
@@ -47,13 +47,13 @@ export function scanResultOf(
 }
 
 export async function* scanKeys(scope: ClientScope, options: ScanOptions): AsyncGenerator<KeyResult, void, undefined> {
-  warnOfUnknownOptions('keys', options, known.scan);
+  refuseUnknownOptions('keys', options, known.scan);
   for await (const { key, version, served } of scan(scope, options, 'keys'))
     yield withKeyText({ key: scope.keyScope.localKey(key), version, served });
 }
 
 export async function countKeys({ context, keyScope }: ClientScope, options: RangeOptions): Promise<number> {
-  warnOfUnknownOptions('count', options, known.range);
+  refuseUnknownOptions('count', options, known.range);
   const wanted = { range: keyScope.range(keyRange(options)), reverse: false, limit: Infinity };
   const { groups, ask, snapshot } = await sourceOf(context, options);
   try {

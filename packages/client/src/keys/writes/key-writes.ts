@@ -10,8 +10,7 @@ import { badRequest, checkOptions, checkVersion, counterDelta, valueBytes } from
 import type { Bytes, CallOptions, Expectation, GuardOptions, ServedBy, WriteOptions } from '../../calls/key-value.ts';
 import type { Convert } from '../../calls/boundary/results.ts';
 import { unexpected } from '../../calls/boundary/results.ts';
-import type { Risk } from '../../calls/options/risky-options.ts';
-import { known, refuseRiskyOptions } from '../../calls/options/unknown-options.ts';
+import { refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import type { Verdict, WriteScope } from './commit.ts';
 import { atomicCommand, commitIn } from './commit.ts';
 import { idempotencyOf } from './idempotency-key.ts';
@@ -19,24 +18,6 @@ import type { TouchResult, TtlResult } from './key-expiry.ts';
 import { checkCounterExpiry, checkExpiry, guardOf, hasExpiryOrGuard, ttlExpiry } from './write-options.ts';
 import type { KeyScope } from '../../calls/options/key-scope.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
-
-type Fields = Readonly<Record<string, unknown>>;
-
-const STORING: readonly Risk[] = ['lifetime', 'guard', 'transaction', 'dryRun'];
-const WRITE_OPTIONS = { ...known.write, ...known.internal };
-
-/** The options of each write, and what it cannot ignore. */
-const WRITES = {
-  put: { names: WRITE_OPTIONS, risks: [...STORING, 'comparison', 'existence', 'repeat'] },
-  cas: { names: WRITE_OPTIONS, risks: [...STORING, 'repeat'] },
-  add: { names: WRITE_OPTIONS, risks: [...STORING, 'comparison', 'existence', 'bound', 'repeat'] },
-  delete: { names: known.repeatable, risks: ['guard', 'comparison', 'transaction', 'recursion', 'dryRun', 'repeat'] },
-} satisfies Record<string, { names: object; risks: readonly Risk[] }>;
-
-export function checkWriteOptions(method: keyof typeof WRITES, options: WriteOptions, extra: unknown): void {
-  const { names, risks } = WRITES[method];
-  refuseRiskyOptions<object>(method, checkOptions(options), names, { risks, extra });
-}
 
 export function putCommand(keyScope: KeyScope, key: Bytes, value: Bytes): BasicCommand {
   return { type: 'put', key: keyScope.key(key), value: valueBytes(value) };
@@ -46,28 +27,14 @@ export function addCommand(keyScope: KeyScope, key: Bytes, delta: number | bigin
   return { type: 'add', key: keyScope.key(key), delta: counterDelta(delta) };
 }
 
-export function casCommand(
-  keyScope: KeyScope,
-  key: Bytes,
-  expectation: Expectation,
-  next: Bytes,
-  options?: WriteOptions,
-): BasicCommand {
+export function casCommand(keyScope: KeyScope, key: Bytes, expectation: Expectation, next: Bytes): BasicCommand {
   const given: unknown = expectation;
   const named = typeof given === 'object' && given !== null ? given : {};
   const byVersion = 'expectedVersion' in named;
   if ('expected' in named === byVersion) {
     throw badRequest('cas takes either { expected } or { expectedVersion }');
   }
-  refuseRiskyOptions(
-    'the expectation of cas',
-    named,
-    { expected: true, expectedVersion: true },
-    { risks: STORING, beside: options },
-  );
-  for (const name of ['expected', 'expectedVersion'])
-    if (![undefined, (named as Fields)[name]].includes((options as Fields | undefined)?.[name]))
-      throw badRequest(`cas() got another "${name}" in its options; give the condition only as its second argument`);
+  refuseUnknownOptions('the expectation of cas', named, { expected: true, expectedVersion: true });
   const storedKey = keyScope.key(key);
   const nextBytes = valueBytes(next, 'the next value');
   if (byVersion)

@@ -18,21 +18,15 @@ import type { KeyScope } from '../../calls/options/key-scope.ts';
 /** The property of a held lock that has its name with the namespace's prefix. */
 export const STORED_NAME = Symbol.for('kvorum.storedLockName');
 
-/** `ttl` has no unit. It is refused rather than ignored, because the key would silently never expire. */
-type WithTtl<Options> = Options & { readonly ttl?: unknown };
-
-/** False for a plain write, and for options that are not an object. */
-export function hasExpiryOrGuard(options: WithTtl<WriteOptions>): boolean {
-  if (typeof options !== 'object' || options === null) return false;
-  const { ttlMs, keepTtl, lease, ttl } = options;
-  const hasExpiry = ttlMs !== undefined || keepTtl !== undefined || lease !== undefined || ttl !== undefined;
-  return hasExpiry || 'guard' in options || 'lock' in options;
+/** False for a plain write. */
+export function hasExpiryOrGuard(options: WriteOptions): boolean {
+  const { ttlMs, keepTtl, lease } = options;
+  return ttlMs !== undefined || keepTtl !== undefined || lease !== undefined || 'guard' in options;
 }
 
 /** Returns `usual` if the options say nothing about expiry. */
-export function checkExpiry(options: WithTtl<ExpiryOptions>, usual: Expiry): Expiry {
-  const { ttlMs, keepTtl, lease, ttl } = checkOptions(options);
-  if (ttl !== undefined) throw badRequest('there is no option ttl; use ttlMs, in milliseconds');
+export function checkExpiry(options: ExpiryOptions, usual: Expiry): Expiry {
+  const { ttlMs, keepTtl, lease } = checkOptions(options);
   checkFlag('keepTtl', keepTtl);
   if (Number(ttlMs !== undefined) + Number(lease !== undefined) + Number(keepTtl === true) > 1)
     throw badRequest('give only one of ttlMs, keepTtl and lease; only add and update take ttlMs with keepTtl');
@@ -70,7 +64,6 @@ function leaseExpiry(given: unknown): Expiry {
 
 /** Undefined only if the options have no `guard` at all: an undefined one is usually a lock that was not acquired. */
 export function guardOf(options: GuardOptions, scope: KeyScope): TransactionCheck | undefined {
-  if ('lock' in options) throw badRequest('there is no option lock; pass a held lock as guard');
   return 'guard' in options ? guardCheck(options.guard, scope) : undefined;
 }
 

@@ -6,7 +6,7 @@
  */
 import type { Expiry, Versioned } from '@kvorum/common';
 import { NO_EXPIRY } from '@kvorum/common';
-import { badArgument, checkOptions, keyBytes, valueBytes } from '../../calls/options/arguments.ts';
+import { badArgument, keyBytes, valueBytes } from '../../calls/options/arguments.ts';
 import { checkExpiry } from '../../keys/writes/write-options.ts';
 import type { Addition, Validating, ValueForms } from './additions.ts';
 import { outputOf, runValidating } from './additions.ts';
@@ -47,7 +47,7 @@ export class BucketFormat<Output> {
   readonly #inputFields = new Set<string>();
 
   constructor(name: string, options: FormatOptions<Output>, scope: KeyScope) {
-    const { codec = json(), schema, onInvalid, ttlMs, ttl } = checkOptions<typeof options & { ttl?: unknown }>(options);
+    const { codec = json(), schema, onInvalid, ttlMs } = options;
     if (typeof name !== 'string' || name === '' || name.endsWith('/'))
       throw badArgument('the name of a bucket must be a non-empty string that does not end with "/"', name);
     if (typeof codec?.encode !== 'function' || typeof codec.decode !== 'function')
@@ -62,7 +62,7 @@ export class BucketFormat<Output> {
     this.name = name;
     this.prefix = `${scope.prefix}${name}/`;
     keyBytes(this.prefix, "the bucket's prefix");
-    this.expiry = checkExpiry({ ttlMs, ttl }, NO_EXPIRY);
+    this.expiry = checkExpiry({ ttlMs }, NO_EXPIRY);
     this.onInvalid = onInvalid;
     this.#codec = codec;
     this.#schema = schema;

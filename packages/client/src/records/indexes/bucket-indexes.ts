@@ -16,7 +16,7 @@
  */
 import type { BucketFormat } from '../buckets/bucket-format.ts';
 import type { ClientContext } from '../../calls/context.ts';
-import { badRequest, describe } from '../../calls/options/arguments.ts';
+import { badRequest, describe, isPlainObject } from '../../calls/options/arguments.ts';
 import { IndexKeys } from './index-keys.ts';
 import type { Definition } from './stored-index.ts';
 import { StoredIndex } from './stored-index.ts';
@@ -68,10 +68,6 @@ function isDefinition(given: unknown): given is Definition {
   const { key, keys, unique = false, ...others } = given;
   const hasOneFunction = typeof (key ?? keys) === 'function' && (key === undefined || keys === undefined);
   return hasOneFunction && typeof unique === 'boolean' && Object.keys(others).length === 0;
-}
-
-function isPlainObject(given: unknown): given is Record<string, unknown> {
-  return Object.prototype.toString.call(given) === '[object Object]';
 }
 
 const declared = new WeakMap<object, BucketIndexes>();

@@ -56,7 +56,7 @@ export class AtomicBuilder implements Atomic {
   }
 
   guard(guard: Guard, extra?: unknown): this {
-    refuseExtra('guard', extra, undefined);
+    refuseExtra('guard', extra);
     return this.#append(this.#checks, guardCheck(guard, this.#keys));
   }
 

@@ -18,14 +18,7 @@ import { known, refuseUnknownOptions } from '../../calls/options/unknown-options
 import type { ClientScope } from '../../calls/client-scope.ts';
 import type { Commit, WriteScope } from '../../keys/writes/commit.ts';
 import type { TouchResult } from '../../keys/writes/key-expiry.ts';
-import {
-  casCommand,
-  checkWriteOptions,
-  persist,
-  putCommand,
-  touch,
-  writeWithOptions,
-} from '../../keys/writes/key-writes.ts';
+import { casCommand, persist, putCommand, touch, writeWithOptions } from '../../keys/writes/key-writes.ts';
 import { commitIndexed } from './commit-indexed.ts';
 import { DirectPuts } from './direct-puts.ts';
 import { IndexedRecords } from './indexed-records.ts';
@@ -45,21 +38,15 @@ export class IndexedWrites {
   }
 
   put(key: string, value: Uint8Array, options: WriteOptions): Promise<PutResult> {
-    return this.#write('put', key, putCommand(this.#scope.keyScope, key, value), options, putResult);
+    return this.#write(key, putCommand(this.#scope.keyScope, key, value), options, putResult);
   }
 
   cas(key: string, expectation: Expectation, next: Uint8Array, options: WriteOptions): Promise<CasResult> {
-    return this.#write(
-      'cas',
-      key,
-      casCommand(this.#scope.keyScope, key, expectation, next, options),
-      options,
-      casResult,
-    );
+    return this.#write(key, casCommand(this.#scope.keyScope, key, expectation, next), options, casResult);
   }
 
   delete(key: string, options: GuardOptions = {}): Promise<DeleteResult> {
-    return this.#write('delete', key, { type: 'delete', key: this.#scope.keyScope.key(key) }, options, deleteResult);
+    return this.#write(key, { type: 'delete', key: this.#scope.keyScope.key(key) }, options, deleteResult);
   }
 
   touch(key: string, ttlMs: number, options: GuardOptions = {}): Promise<TouchResult> {
@@ -80,14 +67,7 @@ export class IndexedWrites {
       this.#updates.run(key, options, (callOptions) => commit(command, { ...options, ...callOptions }, convert));
   }
 
-  #write<Result>(
-    method: 'put' | 'cas' | 'delete',
-    key: string,
-    command: BasicCommand,
-    options: WriteOptions,
-    convert: Convert<Result>,
-  ): Promise<Result> {
-    checkWriteOptions(method, options, undefined);
+  #write<Result>(key: string, command: BasicCommand, options: WriteOptions, convert: Convert<Result>): Promise<Result> {
     return writeWithOptions(this.#viewOf(key), () => command, options, convert);
   }
 
