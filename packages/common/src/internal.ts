@@ -119,7 +119,15 @@ export { keyAfter } from './keys/records.ts';
 export { isSlackCheck, SLACK_ID_START } from './key-value/slack-check.ts';
 export type { Steps } from './key-value/transactions.ts';
 export { extendedOverheadOf, groupsOfSteps, stepBytes } from './key-value/transactions.ts';
-export { bucketPrefixOf, isEntryOf, isIndexKey, isMaintainedEntry, isRecordOf } from './keys/index-keys.ts';
+export {
+  bucketPrefixOf,
+  bucketPrefixOfEntry,
+  isEntryKey,
+  isEntryOf,
+  isIndexKey,
+  isMaintainedEntry,
+  isRecordOf,
+} from './keys/index-keys.ts';
 export type { Coverage, IndexCheck, IndexOperation } from './key-value/index-steps.ts';
 export {
   coverageBytes,

@@ -101,7 +101,7 @@ export function historyComplaints(
   return kept === undefined ? [] : [`history ${name}: returned ${describe(kept)}, which must be gone`];
 }
 
-/** Checks that a trim or a purge justifies a watch's reset. `purges` are those that overlap the watched keys. */
+/** Checks that a trim or a purge justifies a watch's reset. Any purge may, because it erases the names of keys. */
 export function resetComplaints(
   { name, revision, atMs }: WatchReset,
   trims: readonly Trim[],

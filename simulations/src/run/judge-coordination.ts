@@ -26,7 +26,7 @@ import type { CoordinationLoad } from '../workload/coordination/coordination-loa
 import type { GroupRead } from '../workload/coordination/history-load.ts';
 import { SECRETS } from '../workload/coordination/history-load.ts';
 import { authorOf } from '../workload/coordination/token-load.ts';
-import type { Selection, WatchLoad } from '../workload/coordination/watch-load.ts';
+import type { WatchLoad } from '../workload/coordination/watch-load.ts';
 import { selects } from '../workload/coordination/watch-load.ts';
 import { processName } from '../world/process-name.ts';
 import type { World } from '../world/world.ts';
@@ -179,15 +179,10 @@ function purgesOf({ history }: CoordinationLoad, group: number, { retention }: G
   return retention.purges.map((purge) => ({ ...purge, isAcknowledged: isAcknowledged(purge.revision) }));
 }
 
-function overlaps(selection: Selection, { start, end }: Purge): boolean {
-  return selects(selection, start) || (selection.text >= start && (end === undefined || selection.text < end));
-}
-
-function unjustifiedResets(load: CoordinationLoad, { resets, selection }: WatchLoad, models: Models): string[] {
+function unjustifiedResets(load: CoordinationLoad, { resets }: WatchLoad, models: Models): string[] {
   return resets.flatMap((reset) => {
     const model = models.get(reset.group) as GroupModel;
-    const overlapping = purgesOf(load, reset.group, model).filter((purge) => overlaps(selection, purge));
-    return resetComplaints(reset, model.retention.trims, overlapping);
+    return resetComplaints(reset, model.retention.trims, purgesOf(load, reset.group, model));
   });
 }
 

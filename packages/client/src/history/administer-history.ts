@@ -89,8 +89,7 @@ async function freeBeforePurge(
     await context.submit(READ_HISTORY_POLICY, options, undefined, first);
   });
   await freeDeleted(context, options, range);
-  // Only the purge of all keys erases the names of keys.
-  if (range === undefined) await awaitIndexSweep(context, options);
+  await awaitIndexSweep(context, options);
 }
 
 /**

@@ -68,7 +68,8 @@ export interface HistoryAdministration {
   setHistory(change: HistoryChange<number | string>, options?: ClusterOptions): Promise<HistorySettings>;
   /**
    * Drops the past changes of a key, a prefix or all keys at once, and waits until the nodes have erased their values
-   * from the files. The current values stay, and recording continues.
+   * from the files. The past index entries of those keys go too, and so do the names of the deleted keys. The current
+   * values stay, and recording continues.
    *
    * @returns The history's settings and size after the purge, and what may still hold the values.
    * @throws `bad-request` if both `key` and `prefix` are given, or if either is empty or explicitly `undefined`.

@@ -54,6 +54,36 @@ describe.each([1, 4])('with %i partitions', async (partitions) => {
     expect(await collect(client.history({ prefix: 'purged#index#' }))).toEqual([]);
   });
 
+  it.each([{ key: 'people/ada' }, { prefix: 'people/ad' }])(
+    'a purge of %j covers its entries alone',
+    async (target) => {
+      const people = client.bucket('people', { schema, indexes });
+      await people.reindex();
+      const watch = client.watch({ prefix: 'people#index#' });
+      await watch.ready;
+      const from = watch.cursor;
+      watch.close();
+      for (const key of ['ada', 'bob']) {
+        for (const email of [`${key}first`, `${key}second`]) await people.put(key, { email, team: 'red' });
+        await people.delete(key);
+      }
+      await expectNothingLeft('people');
+      const namesWith = async (text: string) =>
+        (await collect(client.history({ prefix: '' }))).flatMap(({ keyText }) =>
+          keyText.includes(text) ? keyText : [],
+        );
+      const others = await namesWith('bob');
+      expect(others).toContain('people#index#uemail,sbobfirst,');
+
+      await client.cluster.purgeHistory(target);
+      expect([await namesWith('ada'), await namesWith('bob')]).toEqual([[], others]);
+      for await (const event of client.watch({ prefix: 'people#index#', from })) {
+        if (event.type === 'reset') break;
+        expect(event.keyText).not.toContain('ada');
+      }
+    },
+  );
+
   it('the entries that an unaware writer has put go with their records, at the latest after a look-up', async () => {
     const users = await fill('imported');
     for (const name of NAMES) {

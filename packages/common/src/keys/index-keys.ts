@@ -21,6 +21,18 @@ export function bucketPrefixOf(marker: Uint8Array): Uint8Array | undefined {
   return bucket === undefined ? undefined : mapKeyToBytes(`${bucket}/`);
 }
 
+/** The stored prefix of the bucket whose index has this entry; undefined if the key is no entry. @internal */
+export function bucketPrefixOfEntry(key: Uint8Array): Uint8Array | undefined {
+  const name = key.includes(NUMBER_SIGN) ? bytesToMapKey(key) : '';
+  const bucketEnd = name.search(ENTRY);
+  return bucketEnd < 0 ? undefined : mapKeyToBytes(`${name.slice(0, bucketEnd)}/`);
+}
+
+/** Whether the key is an entry of any index. @internal */
+export function isEntryKey(key: Uint8Array): boolean {
+  return bucketPrefixOfEntry(key) !== undefined;
+}
+
 /** @internal */
 export function isEntryOf(marker: Uint8Array, key: Uint8Array): boolean {
   const { length } = marker;
@@ -47,7 +59,7 @@ export function isIndexKey(key: string): boolean {
  * @internal
  */
 export function isMaintainedEntry(layout: Parameters<typeof supports>[0], key: Uint8Array): boolean {
-  return supports(layout, 'indexes') && ENTRY.test(bytesToMapKey(key));
+  return supports(layout, 'indexes') && isEntryKey(key);
 }
 
 function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {

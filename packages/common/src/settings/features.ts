@@ -64,6 +64,9 @@ const RULE_SINCE = {
   unixDeadlines: SINCE.unixDeadlines,
   /** A purge of the whole history waits for the removal of expired keys, as the purge of a range does. */
   wholePurgeWaits: 8,
+
+  /** A purge also erases the names of deleted keys, and the changes of the index entries that name its keys. */
+  purgedNames: 9,
 } as const;
 
 /** @internal */

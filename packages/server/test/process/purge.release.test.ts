@@ -9,7 +9,8 @@ import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { split } from '@kvorum/test-support/split';
 
-const SECRET = 'correct-horse-battery';
+/** It has only letters, which the key of an index entry does not escape. */
+const SECRET = 'correctHorseBattery';
 
 /** A running node renames and deletes files. The search then starts over, so that it misses no renamed one. */
 function filesWithSecret(node: ClusterNode): string[] {
@@ -58,6 +59,18 @@ it('erases a prefix on every node, and names a node that is down until it has er
   expect(await listed(client.history({ prefix: 'secret/' }))).toEqual([]);
   expect((await listed(client.history({ key: 'other' }))).map(({ text }) => text)).toEqual(['2', '1']);
   expect((await client.get('secret/small'))?.text).toBe('redacted');
+});
+
+it.each([1, 4])('erases the name and the index entries of a deleted record in %i partitions', async (partitions) => {
+  const cluster = await Cluster.form(testBench(), 1, { partitions, formation: ['--replication', '1'] });
+  const client = await cluster.connect({ timeoutMs: WAIT_MS_MAX / 2 });
+  const key = (user: { email: string }) => user.email;
+  const users = client.bucket('users', { indexes: { unique: { unique: true, key }, shared: { key } } });
+  await users.reindex();
+  for (const number of [1, 2, 3]) await users.put(SECRET, { email: `${SECRET}${number}` });
+  await users.delete(SECRET);
+  expect((await client.cluster.purgeHistory({ key: `users/${SECRET}` })).holders).toEqual([]);
+  expect(filesWithSecret(cluster.node(0))).toEqual([]);
 });
 
 it('a purge resumes after a crash, and reports an open snapshot and a set-aside folder as holders', async () => {

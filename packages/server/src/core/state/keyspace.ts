@@ -10,7 +10,7 @@
 import type { CommandCursor, Counter, GroupId, KeyRange, Metrics, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes, NO_KEY } from '@kvorum/common';
 import type { KeyScope } from '@kvorum/common/internal';
-import { isEvent, isHidden, isStrictMode, visibleParts } from '@kvorum/common/internal';
+import { hasRule, isEntryKey, isEvent, isHidden, isStrictMode, visibleParts } from '@kvorum/common/internal';
 import type { ChangeSink } from './change-sink.ts';
 import { TimerIndex } from './expiry/timer-index.ts';
 import type { Timer } from './expiry/timer-records.ts';
@@ -436,7 +436,10 @@ export class Keyspace {
     const history = this.#history;
     if (!history.admit(revision, key, 0, key.length)) return false;
     this.#invariants.check(revision >= history.latestRevision, 'the history gets changes in the order of revisions');
-    const previous = history.defers ? found : this.#readPrevious(kind, key, found);
+    // A purge finds the changes of a record's entries by their holders, so those are not deferred.
+    const readsHolder = this.indexes.mayConcern(key) && isEntryKey(key) && hasRule(context.header, 'purgedNames');
+    const known = found ?? (readsHolder ? (this.get(key) ?? 'absent') : undefined);
+    const previous = history.defers ? known : this.#readPrevious(kind, key, found);
     return history.add(kind, revision, key, 0, key.length, value, 0, value.length, lifetime, previous, context);
   }
 

@@ -26,7 +26,7 @@ import type { DiscardTable } from './discard-table.ts';
 import { applyStep, OWNER_RECORDS, planPurgeStep } from './end-retentions.ts';
 import type { HistoryTable } from './history/history-table.ts';
 import type { Purge } from './history/segment.ts';
-import { segmentsToSweep, sweepSegments } from './history/sweep.ts';
+import { planSweep, sweepSegments } from './history/sweep.ts';
 import type { ResultPurge, ResultTable } from './idempotency/result-table.ts';
 import type { IntentTable } from './intents/intent-table.ts';
 import type { Keyspace } from './keyspace.ts';
@@ -168,7 +168,7 @@ export class PurgeTable implements Table {
     const steps = this.#maySweep() ? stepsDue(this.logMs, context) : 0;
     if (steps === 0) return;
     const { segment, result, retention, purges } = this.#record.value;
-    segmentsToSweep(this.#swept.history, segment, steps);
+    planSweep(this.#swept, segment, steps, context);
     this.#swept.results.resultsToSweep(result, steps);
     planPurgeStep(this.#swept, retention, purges, steps, context);
   }
@@ -179,10 +179,10 @@ export class PurgeTable implements Table {
   }
 
   #sweep(steps: number, context: ApplyContext): void {
-    const { history, results, keys } = this.#swept;
+    const { results, keys } = this.#swept;
     const { logMs } = context;
     const sweep = this.#record.value;
-    const segment = sweepSegments(history, sweep.segment, steps, context);
+    const segment = sweepSegments(this.#swept, sweep.segment, steps, context);
     const result = results.sweep(sweep.result, steps, sweep.purges, context);
     const freeing = planPurgeStep(this.#swept, sweep.retention, sweep.purges, steps, context);
     applyStep(keys, freeing, context);

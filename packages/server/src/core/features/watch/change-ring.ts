@@ -13,6 +13,7 @@ import { isEvent, nameStartOf } from '@kvorum/common/internal';
 import { BufferRuns } from '../../storage/buffer-runs.ts';
 import { compareKey, countBefore, isVisibleIn } from '../../storage/key-order.ts';
 import type { ChangeSink, PreparedChange } from '../../state/change-sink.ts';
+import { namesRecordIn } from '../../state/history/purged-entries.ts';
 
 /** The fields of a record in its page's `numbers`. */
 const REVISION = 0;
@@ -151,7 +152,8 @@ export class ChangeRing implements ChangeSink {
     for (let position = this.#start; position < this.end; position += 1) {
       const slot = this.#slotOf(position);
       const kind = this.#field(slot, KIND);
-      if (kind !== VOID && !this.#isClaim(slot) && this.#isIn(range, slot)) this.#setKind(slot, kind | PURGED);
+      if (kind === VOID || this.#isClaim(slot)) continue;
+      if (this.#isIn(range, slot) || this.#namesRecordIn(range, slot)) this.#setKind(slot, kind | PURGED);
     }
   }
 
@@ -249,6 +251,13 @@ export class ChangeRing implements ChangeSink {
   #isIn(range: KeyRange, slot: number): boolean {
     const source = this.#sourceAt(slot);
     return isVisibleIn(range, source, this.#field(slot, KEY_START), this.#field(slot, KEY_END));
+  }
+
+  #namesRecordIn(range: KeyRange, slot: number): boolean {
+    const source = this.#sourceAt(slot);
+    const key = source.subarray(this.#field(slot, KEY_START), this.#field(slot, KEY_END));
+    const holder = source.subarray(this.#field(slot, VALUE_START), this.#field(slot, VALUE_END));
+    return namesRecordIn(range, key, holder.length === 0 ? [] : [holder]);
   }
 
   #isClaim(slot: number): boolean {

@@ -99,16 +99,18 @@ function emptyBatch(from: Version, to: Version, readBytes: number): Batch {
 
 /**
  * Whole revisions, up to the one that reaches `bytesMax`. Stops before a pending change of the target, and ends at a
- * purged one.
+ * purged one. A change that has lost its key may be one of any target.
  */
 function batchOf(segment: Segment, history: HistoryView, read: HistoryRead, arena: Arena): Batch | WatchEnd {
   const { range, from, bytesMax } = read;
   const writer = new Writer();
   let to = Math.min(segment.through, read.through);
   let [seen, count, isHeld] = [0, 0, false];
-  for (const change = new SegmentCursor(segment.bytes); change.next() && change.revision <= to;) {
+  for (const change = new SegmentCursor(segment.bytes); change.next(true) && change.revision <= to;) {
     seen += 1;
-    if (change.revision <= from || !change.isIn(range) || !history.belongsTo(change)) continue;
+    if (change.revision <= from) continue;
+    if (change.isForgotten) return purgedAt(change.revision);
+    if (change.isVoid || !change.isIn(range) || !history.belongsTo(change)) continue;
     isHeld = history.isPending(change.revision);
     if (isHeld) to = change.revision - 1;
     else if (history.isPurged(change)) return purgedAt(change.revision);

@@ -3,7 +3,7 @@
  */
 import { copyBytes, PAGE_BYTES_MAX, PAGE_BYTES_READ_MAX } from '@kvorum/common';
 import type { HistoryAnswer, HistoryPosition, HistoryQuery, PastChange } from '@kvorum/common/internal';
-import { pastChangeBytes } from '@kvorum/common/internal';
+import { isEntryKey, pastChangeBytes } from '@kvorum/common/internal';
 import { COLD, overlap } from '../../storage/cold-read.ts';
 import { mark } from '../../support/marks.ts';
 import type { HistoryView } from '../history/history-view.ts';
@@ -115,7 +115,8 @@ function matchesBefore(
     if (change.wallMs < sinceWallMs || !change.isIn(range) || history.isPending(change.revision)) continue;
     if (!history.belongsTo(change, heir)) continue;
     if (!history.isPurged(change)) matches.push({ change: change.decode(segment, isDetailed), ordinal });
-    else if (isDetailed && version === undefined) matches.push({ change: traceOf(change, segment), ordinal: -1 });
+    else if (isDetailed && version === undefined && !isEntryKey(change.key))
+      matches.push({ change: traceOf(change, segment), ordinal: -1 });
   }
   return matches;
 }

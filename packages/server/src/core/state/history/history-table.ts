@@ -6,6 +6,7 @@
  */
 import type { GroupId, LogFields } from '@kvorum/common';
 import { copyBytes, Writer } from '@kvorum/common';
+import { isEntryKey } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import { interleaved } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
@@ -21,6 +22,7 @@ import { storedCounts } from '../stored-counts.ts';
 import type { Lineage } from './lineage.ts';
 import { isPartKey } from './previous-records.ts';
 import type { PreviousValues } from './previous-values.ts';
+import { namesRecordIn } from './purged-entries.ts';
 import type { Purge, Segment, SegmentCursor } from './segment.ts';
 import { segmentName, segmentRecord } from './segment.ts';
 import { SEGMENT_BYTES, SegmentMemory } from './segment-memory.ts';
@@ -79,7 +81,23 @@ export class HistoryTable implements Table {
   }
 
   isPurged(change: SegmentCursor): boolean {
-    return change.isErased || this.purges.some((purge) => change.revision < purge.revision && change.isIn(purge));
+    return change.isErased || this.isInPurgedRange(change) || this.isPurgedEntry(change);
+  }
+
+  isInPurgedRange(change: SegmentCursor): boolean {
+    return this.purges.some((purge) => change.revision < purge.revision && change.isIn(purge));
+  }
+
+  /** Whether the change is one of an index entry that names a purged record. */
+  isPurgedEntry(change: SegmentCursor): boolean {
+    if (this.purges.length === 0 || !isEntryKey(change.key)) return false;
+    const holders = change.isErased ? [] : change.values;
+    return this.purges.some((purge) => change.revision < purge.revision && namesRecordIn(purge, change.key, holders));
+  }
+
+  /** Whether the change's key belongs to the group now. A parent's segments also hold the keys of its descendants. */
+  belongsTo(change: SegmentCursor, group: GroupId = this.group): boolean {
+    return this.placement === undefined ? group === this.group : change.heirIn(this.placement) === group;
   }
 
   /**

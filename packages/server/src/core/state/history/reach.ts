@@ -52,7 +52,7 @@ export function timelineAfterUpgrade({ header, spans }: Summary): Timeline {
   return new Timeline(0, Math.max(header.wallMs, ...spans.map(({ wallMsMax }) => wallMsMax)));
 }
 
-function overlaps({ start, end }: KeyRange, prefix: Uint8Array): boolean {
+export function overlaps({ start, end }: KeyRange, prefix: Uint8Array): boolean {
   if (isHidden(prefix) !== isHidden(start)) return false;
   if (prefixOf(start, 0, start.length, [prefix]) !== undefined) return true;
   const order = (key: Uint8Array): number => compareKey(key, prefix, 0, prefix.length);

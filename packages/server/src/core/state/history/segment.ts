@@ -8,7 +8,7 @@
  * the revision of the last change, and the items. An item begins with a tag. The tags from 10 to 13 need cluster
  * version 4, and tag 14 needs version 8.
  * - 0, 1, 2: a put, delete or expiry. An aborted change adds 16. An erased change adds 32, and its value and previous
- *   value are zeros.
+ *   value are zeros. From cluster version 9, a _forgotten_ change adds both, and its key is zeros too.
  * - 8: the wall-clock time and the access token's name of the following changes.
  * - 9: the version and value that the next change replaced.
  * - 10: like 8, with a time of the group's clock.
@@ -202,9 +202,29 @@ export class SegmentCursor {
     return ((this.#bytes[this.start] as number) & ERASED) !== 0;
   }
 
+  /** Whether a purge has erased the key too, so that no reader can tell whether the change concerns it. */
+  get isForgotten(): boolean {
+    return this.isErased && this.isVoid && this.key.every((byte) => byte === 0);
+  }
+
+  get isVoid(): boolean {
+    return ((this.#bytes[this.start] as number) & VOID) !== 0;
+  }
+
+  /** The key, in the memory of the segment. */
+  get key(): Uint8Array {
+    return this.#bytes.subarray(this.#keyStart, this.#keyEnd);
+  }
+
+  /** The value and the previous value, as far as the segment has them, in its memory. */
+  get values(): Uint8Array[] {
+    const values = this.kind === PUT ? [this.#bytesAt(this.#keyEnd)] : [];
+    return this.previousVersion === 0 ? values : [...values, this.#bytesAt(this.#previousAt)];
+  }
+
   next(visitsVoid = false): boolean {
     const reader = this.#reader;
-    this.#forgetChange();
+    this.#clearChange();
     while (reader.remaining > 0) {
       this.start = reader.offset;
       const tag = reader.u8();
@@ -222,7 +242,7 @@ export class SegmentCursor {
       } else {
         this.#passChange(tag & ~(VOID | ERASED));
         if (visitsVoid || (tag & VOID) === 0) return true;
-        this.#forgetChange();
+        this.#clearChange();
       }
     }
     return false;
@@ -243,14 +263,20 @@ export class SegmentCursor {
     if (this.previousVersion > 0) new Reader(copy, this.#previousAt).bytes(FRAME_BYTES_MAX).fill(0);
   }
 
+  /** Erases the key in a copy of the segment, after `eraseIn`. */
+  forgetIn(copy: Uint8Array): void {
+    copy[this.start] = (copy[this.start] as number) | VOID;
+    copy.fill(0, this.#keyStart, this.#keyEnd);
+  }
+
   /** Returns a copy, because the memory of the open segment is reused. */
   decode(segment: number, isDetailed = false): PastChange {
-    const bytesAt = (offset: number): Uint8Array => copyBytes(new Reader(this.#bytes, offset).bytes(FRAME_BYTES_MAX));
+    const bytesAt = (offset: number): Uint8Array => copyBytes(this.#bytesAt(offset));
     const version = this.previousVersion;
     return {
       position: { segment, offset: this.start },
       type: pastKinds[this.kind] as PastChange['type'],
-      key: copyBytes(this.#bytes.subarray(this.#keyStart, this.#keyEnd)),
+      key: copyBytes(this.key),
       revision: this.revision,
       wallMs: this.wallMs,
       author: this.author,
@@ -260,7 +286,11 @@ export class SegmentCursor {
     };
   }
 
-  #forgetChange(): void {
+  #bytesAt(offset: number): Uint8Array {
+    return new Reader(this.#bytes, offset).bytes(FRAME_BYTES_MAX);
+  }
+
+  #clearChange(): void {
     this.previousVersion = 0;
     this.#wasAbsent = false;
     this.#expiry = this.#previousExpiry = undefined;

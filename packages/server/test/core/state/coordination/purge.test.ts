@@ -9,6 +9,7 @@ import { HistoryReader } from '../../../../src/core/features/watch/history-reade
 import { abort, decide, intentOf, prepare } from '../../features/transactions/commands.ts';
 
 const SECRET = 'the-secret';
+const VERSION_9 = { ...VERSION_4, clusterVersion: 9 };
 
 const purge = (prefix: string): Command => ({ type: 'purge', key: b(prefix), end: keysWith(b(prefix)).end });
 const failingCas = (key: string): Command => ({ type: 'cas', key: b(key), expected: b('other'), next: b('next') });
@@ -42,6 +43,12 @@ function changesOf(rig: Rig, query: HistoryQuery = historyOf('')): HistoryAnswer
   return next ? [...changes, ...changesOf(rig, { ...query, before: next })] : changes;
 }
 
+function resume(rig: Rig, prefix: string, from: number) {
+  const read = { range: keysWith(b(prefix)), from, through: 4, bytesMax: 1000 };
+  const history = rig.state.coordination?.history.view as HistoryView;
+  return new HistoryReader({}).read(history, { low: 0, high: Infinity }, read, new Arena());
+}
+
 it('hides a prefix at once, erases it in steps, and leaves the other changes in their places', () => {
   const rig = newRig();
   for (const key of names(100)) rig.runAll([put('a/key', SECRET + key), put(key, 'x'.repeat(20_000))]);
@@ -69,15 +76,36 @@ it('a purged change stays in the detailed history, marked as purged and without 
 it('a watch that catches up ends as compacted only if it needs a purged change', () => {
   const rig = newRig();
   rig.runAll([put('a', SECRET), put('b', 'kept'), purge('a')]);
-  const resume = (prefix: string, from: number) => {
-    const read = { range: keysWith(b(prefix)), from, through: 3, bytesMax: 1000 };
-    const history = rig.state.coordination?.history.view as HistoryView;
-    return new HistoryReader({}).read(history, { low: 0, high: Infinity }, read, new Arena());
-  };
   const expected = [{ type: 'compacted' }, { count: 1 }, { count: 1 }];
-  expect([resume('', 0), resume('b', 0), resume('', 1)]).toMatchObject(expected);
+  expect([resume(rig, '', 0), resume(rig, 'b', 0), resume(rig, '', 1)]).toMatchObject(expected);
   sweep(rig);
-  expect([resume('', 0), resume('b', 0), resume('', 1)]).toMatchObject(expected);
+  expect([resume(rig, '', 0), resume(rig, 'b', 0), resume(rig, '', 1)]).toMatchObject(expected);
+});
+
+it('erases the name of a deleted key from cluster version 9, also if an earlier purge has left it', () => {
+  const rig = newRig();
+  rig.runAll([put('a/deleted', SECRET), remove('a/deleted'), put('a/present', SECRET), put('b', 'kept'), purge('a/')]);
+  sweep(rig);
+  expect(isStored(rig, 'a/deleted')).toBe(true);
+  rig.header = VERSION_9;
+  rig.run(purge('a/'));
+  sweep(rig);
+  expect(isStored(rig, 'a/deleted')).toBe(false);
+  const listed = changesOf(rig, { ...historyOf(''), isDetailed: true });
+  expect(listed.map(({ key }) => text(key))).toEqual(['b', 'a/present']);
+  expect([resume(rig, 'a/deleted', 1), resume(rig, 'b', 2)]).toMatchObject([{ type: 'compacted' }, { count: 1 }]);
+});
+
+it('covers the index entries that named a purged record, before or after their change', () => {
+  const rig = newRig();
+  rig.header = VERSION_9;
+  const [own, other, foreign] = [`a#index#ue,s${SECRET},`, 'a#index#ue,sother,', 'b#index#ue,sforeign,'];
+  rig.runAll([put(own, 'ada'), remove(own), put(other, 'adam'), remove(other), put(foreign, 'ada')]);
+  rig.flush().run({ type: 'purge', key: b('a/ada'), end: b('a/ada\0') });
+  const listed = () => changesOf(rig, { ...historyOf(''), isDetailed: true }).map(({ key }) => text(key));
+  expect(listed()).toEqual([foreign, other, other]);
+  sweep(rig);
+  expect([listed(), isStored(rig, SECRET)]).toEqual([[foreign, other, other], false]);
 });
 
 it.each([purge('a'), setHistory({ purges: true })])(
