@@ -120,17 +120,28 @@ describe('flags, variables and the configuration file', () => {
 });
 
 describe('variables', () => {
-  it('of Kubernetes and of the client, and empty ones, change nothing', () => {
-    const injected = ['KVORUM', 'KVORUM_PEERS', 'KVORUM_TLS', 'KVORUM_SERVER'].flatMap(
-      (service): [string, string][] => [
-        [`${service}_PORT`, 'tcp://10.0.0.1:45678'],
-        [`${service}_SERVICE_HOST`, '10.0.0.1'],
-        [`${service}_SERVICE_PORT`, '45678'],
-        [`${service}_SERVICE_PORT_KVORUM`, '45678'],
-        [`${service}_PORT_45678_TCP`, 'tcp://10.0.0.1:45678'],
-        [`${service}_PORT_45678_TCP_ADDR`, '10.0.0.1'],
-      ],
-    );
+  it('of Kubernetes, of Docker and of the client, and empty ones, change nothing', () => {
+    const injected = [
+      'KVORUM',
+      'KVORUM_PEERS',
+      'KVORUM_TLS',
+      'KVORUM_REDIS',
+      'KVORUM_REDIS_SENTINEL',
+      'KVORUM_DB_1',
+      'KVORUM_SERVER',
+    ].flatMap((service): [string, string][] => [
+      [`${service}_PORT`, 'tcp://10.0.0.1:45678'],
+      [`${service}_SERVICE_HOST`, '10.0.0.1'],
+      [`${service}_SERVICE_PORT`, '45678'],
+      [`${service}_SERVICE_PORT_KVORUM`, '45678'],
+      [`${service}_PORT_45678_TCP`, 'tcp://10.0.0.1:45678'],
+      [`${service}_PORT_45678_TCP_ADDR`, '10.0.0.1'],
+      [`${service}_PORT_45678_TCP_PORT_START`, '45678'],
+      [`${service}_NAME`, '/shop-db-2/kvorum'],
+      [`${service}_ENV_NODE_VERSION`, '22.0.0'],
+      [`${service}_ENV_KVORUM_DATA_DIR`, '/data'],
+      [`${service}_ENV_http.proxy`, ''],
+    ]);
     const client = {
       KVORUM_CA_FILE: 'a',
       KVORUM_TOKEN_FILE: 'b',
@@ -149,11 +160,6 @@ describe('variables', () => {
     expect(parse(['-p', '1'], { KVORUM_PORT: 'http' }).port).toBe(1);
   });
 
-  it('warn of an unknown name', () => {
-    parse([], { KVORUM_DATADIR: '/data' });
-    expect(stderr).toBe('warning: ignoring the unknown variable KVORUM_DATADIR; did you mean KVORUM_DATA_DIR?\n');
-  });
-
   it.each([
     [{ KVORUM_PORT: 'http' }, "KVORUM_PORT has the invalid value 'http'. A port is a whole number"],
     [{ KVORUM_PORT: '7000\r' }, "KVORUM_PORT has the invalid value '7000\\u{d}'"],
@@ -161,6 +167,10 @@ describe('variables', () => {
     [{ KVORUM_METRICS_DEBUG: 'maybe' }, "KVORUM_METRICS_DEBUG has the invalid value 'maybe'. It must be true or false"],
     [{ KVORUM_SECURITY_DIR: '' }, "KVORUM_SECURITY_DIR has the invalid value ''. It must not be empty"],
     [{ KVORUM_TLS_PEER_NAMES: '' }, 'KVORUM_TLS_PEER_NAMES is empty'],
+    [{ KVORUM_DATADIR: '/data' }, 'unknown variable KVORUM_DATADIR; did you mean KVORUM_DATA_DIR? Correct or unset it'],
+    [{ KVORUM_NAME: 'db-1' }, 'unknown variable KVORUM_NAME'],
+    [{ KVORUM_HTTP_PORT: '8080' }, 'unknown variable KVORUM_HTTP_PORT'],
+    [{ KVORUM_PASSWORD: 'secret' }, 'unknown variable KVORUM_PASSWORD; the server has no such option.'],
     [{ KVORUM_SECRUITY_DIR: 'a' }, 'unknown variable KVORUM_SECRUITY_DIR; did you mean KVORUM_SECURITY_DIR?'],
     [{ KVORUM_TLS_CERT_FILE: 'a' }, 'unknown variable KVORUM_TLS_CERT_FILE'],
     [{ KVORUM_CONFIG: pathOf('absent.toml') }, `cannot read the configuration file ${pathOf('absent.toml')}: ENOENT`],

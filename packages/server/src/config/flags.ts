@@ -22,7 +22,7 @@ import type { Setting } from './setting.ts';
 import { ConfigError } from './setting.ts';
 import { applyVariablesAndFile, isGiven, toFlag } from './sources.ts';
 import type { Advertised } from './values.ts';
-import { checkUnknownVariables } from './variables.ts';
+import { refuseUnknownVariables } from './variables.ts';
 
 export type { SecurityFlags };
 
@@ -142,7 +142,7 @@ export function parseFlags(argv: readonly string[], env: NodeJS.ProcessEnv = pro
   const command = createCommand().parse(argv);
   let settings: readonly Setting[] = [];
   try {
-    for (const warning of checkUnknownVariables(env)) warn(printable(warning));
+    refuseUnknownVariables(env);
     settings = applyVariablesAndFile(command, env);
     return toServerFlags(command);
   } catch (error) {

@@ -1,6 +1,6 @@
 /**
  * Reads options from KVORUM_* variables. The prefix is shared with the client, and with the variables that Kubernetes
- * injects for every service named kvorum or kvorum-*. A server ignores both.
+ * and Docker's links inject for every service named kvorum or kvorum-*. A server ignores those, and refuses any other.
  */
 import { closestName } from '@kvorum/common';
 import type { ServerOption } from './options.ts';
@@ -10,9 +10,9 @@ import { ConfigError, expandHome, parseSetting, splitItems } from './setting.ts'
 
 const CLIENT_VARIABLE =
   /^KVORUM_(?:URL|CA_FILE|CLIENT_NAME|TOKEN_FILE|HISTFILE|SERVERS|LOCK_NAME|LOCK_RUN|FENCING_TOKEN)$/;
-const INJECTED_NAME = /_(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?)$/;
-const INJECTED_ADDRESS = /^(?:tcp|udp|sctp):\/\//;
-const SECURITY_VARIABLE = /^KVORUM_(?:SECURITY|TLS)/;
+const INJECTED_NAME = /_(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?|ENV_.+)$/;
+/** Options end in _PORT and _NAME too, so only the value shows a service's address or a link's name. */
+const INJECTED_ASSIGNMENT = /^[^=]+_(?:PORT=(?:tcp|udp|sctp):\/\/|NAME=\/[^/]+\/)/;
 const SWITCH_VALUES = new Map([
   ...['true', '1', 'yes', 'on'].map((text) => [text, true] as const),
   ...['false', '0', 'no', 'off'].map((text) => [text, false] as const),
@@ -36,21 +36,20 @@ export function readVariable(option: ServerOption, env: NodeJS.ProcessEnv): Sett
   return { option, value, origin: name };
 }
 
-/** Returns a warning for each unknown variable. One that looks like a security option is an error. */
-export function checkUnknownVariables(env: NodeJS.ProcessEnv): string[] {
-  const knownVariables = serverOptions.map(variableOf);
+/** A misspelt variable would leave its option at the default, such as the data directory outside its volume. */
+export function refuseUnknownVariables(env: NodeJS.ProcessEnv): void {
+  const known = serverOptions.map(variableOf);
   const names = serverOptions.map(({ name }) => name);
-  return Object.entries(env).flatMap(([name, text = '']) => {
-    if (!name.startsWith(VARIABLE_PREFIX) || knownVariables.includes(name)) return [];
-    if (CLIENT_VARIABLE.test(name) || isInjected(name, text)) return [];
+  for (const [name, text] of Object.entries(env)) {
+    if (text === undefined || !name.startsWith(VARIABLE_PREFIX)) continue;
+    if (known.includes(name) || CLIENT_VARIABLE.test(name) || isInjected(name, text)) continue;
     const closest = closestName(name.slice(VARIABLE_PREFIX.length).replaceAll('_', '-'), names);
-    const suggestion = knownVariables.find((_, index) => names[index] === closest);
-    const hint = suggestion === undefined ? '' : `; did you mean ${suggestion}?`;
-    if (SECURITY_VARIABLE.test(suggestion ?? name)) throw new ConfigError(`unknown variable ${name}${hint}`);
-    return [`ignoring the unknown variable ${name}${hint}`];
-  });
+    const suggestion = known.find((_, index) => names[index] === closest);
+    const hint = suggestion === undefined ? 'the server has no such option.' : `did you mean ${suggestion}?`;
+    throw new ConfigError(`unknown variable ${name}; ${hint} Correct or unset it.`);
+  }
 }
 
 function isInjected(name: string, text: string): boolean {
-  return INJECTED_NAME.test(name) || (name.endsWith('_PORT') && INJECTED_ADDRESS.test(text));
+  return INJECTED_NAME.test(name) || INJECTED_ASSIGNMENT.test(`${name}=${text}`);
 }

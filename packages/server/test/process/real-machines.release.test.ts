@@ -86,8 +86,8 @@ it.runIf(has('script'))('a server starts, serves and stops while its terminal ta
   const bench = testBench();
   const cluster = await Cluster.plan(bench, 1);
   const flags = `-p ${cluster.address(0).port} --cluster-size 1 --data-dir "${bench.directory('data')}"`;
-  // The unknown variable causes a warning before the logger exists.
-  const command = `read _; KVORUM_UNKNOWN=1 exec "${process.execPath}" "${UNBUNDLED.join()}" ${flags}`;
+  // The Redis option without a Redis port causes a warning before the logger exists.
+  const command = `read _; KVORUM_REDIS_FAILOVER=1 exec "${process.execPath}" "${UNBUNDLED.join()}" ${flags}`;
   const terminal = spawn('script', ['-qec', command, '/dev/null'], { stdio: ['pipe', 'ignore', 'ignore'] });
   bench.atEnd(() => void terminal.kill('SIGTERM'));
   const ended = once(terminal, 'exit');
