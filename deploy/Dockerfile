@@ -4,6 +4,7 @@
 #   kvorum security init certs --hosts kvorum --alt-names localhost,127.0.0.1
 #   chmod -R a+rX certs/kvorum
 #   docker run --hostname kvorum -p 45678:45678 -v "$PWD/certs/kvorum:/security:ro" -v kvorum:/data kvorum
+# A command of your own needs --security-dir too, or else --insecure, which lets anyone who reaches the port read and write.
 FROM node:22-bookworm-slim
 
 COPY release/kvorum-[0-9]*.tgz /tmp/kvorum.tgz

@@ -49,6 +49,11 @@ export function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }
 
+/** Whether only this machine reaches the host. No name counts but `localhost`, because DNS may change. */
+export function isLoopback(host: string): boolean {
+  return /^(?:localhost|::1|(?:::ffff:)?127(?:\.\d{1,3}){3})$/i.test(host);
+}
+
 /**
  * Whether the text is a DNS name, a container name or an IP address. It rejects characters that would change the
  * meaning of a URL.

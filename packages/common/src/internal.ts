@@ -42,7 +42,7 @@ export { LEASE_HELD_SHARE } from './key-value/leases.ts';
 export { isSpaceRefusal } from './errors/errors.ts';
 export type { ViolationReporter } from './invariants.ts';
 export { checkInvariant, InvariantViolation, isStrictMode, reportViolationsTo, withStrictMode } from './invariants.ts';
-export { nodeNames } from './ids.ts';
+export { isLoopback, nodeNames } from './ids.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
 export {
   ATTACHMENT_ID_BYTES,

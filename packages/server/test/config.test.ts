@@ -167,6 +167,7 @@ describe('variables', () => {
     [{ KVORUM_METRICS_DEBUG: 'maybe' }, "KVORUM_METRICS_DEBUG has the invalid value 'maybe'. It must be true or false"],
     [{ KVORUM_SECURITY_DIR: '' }, "KVORUM_SECURITY_DIR has the invalid value ''. It must not be empty"],
     [{ KVORUM_TLS_PEER_NAMES: '' }, 'KVORUM_TLS_PEER_NAMES is empty'],
+    [{ KVORUM_HOST: '0.0.0.0', KVORUM_INSECURE: 'false' }, '--host 0.0.0.0 without certificates'],
     [{ KVORUM_DATADIR: '/data' }, 'unknown variable KVORUM_DATADIR; did you mean KVORUM_DATA_DIR? Correct or unset it'],
     [{ KVORUM_NAME: 'db-1' }, 'unknown variable KVORUM_NAME'],
     [{ KVORUM_HTTP_PORT: '8080' }, 'unknown variable KVORUM_HTTP_PORT'],

@@ -3,7 +3,7 @@
  * server can refuse.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { exposureWarning, parseFlags } from '../src/config/flags.ts';
+import { parseFlags } from '../src/config/flags.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -97,16 +97,29 @@ describe('exits with status 1 and an explanation for', () => {
 });
 
 describe('listening beyond loopback', () => {
-  it.each(['127.0.0.1', '127.0.0.2', 'localhost', '::1'])('gives no warning for the loopback host %s', (host) => {
-    expect(exposureWarning(host)).toBeUndefined();
+  const parse = (flags: string[], env = {}) => parseFlags(['node', 'server', ...flags], env);
+
+  it.each(['127.0.0.1', '127.0.0.2', 'localhost', '::1', '::ffff:127.0.0.1'])('does not include %s', (host) => {
+    expect(parse(['--host', host]).host).toBe(host);
   });
 
-  it.each(['0.0.0.0', '::', '10.0.0.1', 'db.example', '::ffff:10.0.0.1', '127.evil.example', '0'])(
-    'warns that %s has no authentication',
+  it.each(['0.0.0.0', '::', '10.0.0.1', 'db.example', '::ffff:10.0.0.1', '127.evil.example', '127.0.0.1.example', '0'])(
+    'is refused on %s without certificates',
     (host) => {
-      expect(exposureWarning(host)).toContain(`listens on ${host} without authentication`);
+      const { status, stderr } = refusal(['--host', host]);
+      expect(status).toBe(1);
+      expect(stderr).toContain(`--host ${host} without certificates`);
+      expect(stderr).toMatch(/--security-dir.* --insecure/);
     },
   );
+
+  it('is allowed with --insecure or certificates, and --insecure turns no certificate off', () => {
+    const host = ['--host', '0.0.0.0'];
+    expect(parse([...host, '--insecure']).security).toBeUndefined();
+    expect(parse(host, { KVORUM_INSECURE: 'true' }).security).toBeUndefined();
+    expect(parse([...host, '--security-dir', 'a']).security).toBeDefined();
+    expect(parse([...host, '--security-dir', 'a', '--insecure']).security).toBeDefined();
+  });
 });
 
 it.each([

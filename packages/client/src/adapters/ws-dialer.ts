@@ -31,6 +31,7 @@ import {
   authorityOf,
   CLIENT_NAME_HEADER,
   CLIENT_RECORD_POLL_MS,
+  isLoopback,
   PartialRecords,
   readAsClient,
   readHandshakeRefusal,
@@ -234,8 +235,7 @@ function secureOptions({ context, token }: DialCredentials, headers: Record<stri
  * loopback, and there a mask of zero lets both ends skip a pass over every byte.
  */
 function maskOptions({ host }: Address, isEncrypted: boolean): ClientOptions {
-  const isLoopback = host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'));
-  return isEncrypted || isLoopback ? { generateMask: (mask) => mask.fill(0) } : {};
+  return isEncrypted || isLoopback(host) ? { generateMask: (mask) => mask.fill(0) } : {};
 }
 
 function socketOptions({ localPort, closeTimeoutMs, keepAlive, openSocket }: WsDialerOptions): ClientOptions {

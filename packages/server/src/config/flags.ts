@@ -3,12 +3,12 @@
  * other. config/options.ts has the table of options.
  */
 import { existsSync, readFileSync } from 'node:fs';
-import { isIP, isIPv4 } from 'node:net';
+import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { Command } from 'commander';
 import type { Address, NodeId } from '@kvorum/common';
-import { hideTokens } from '@kvorum/common/internal';
+import { hideTokens, isLoopback } from '@kvorum/common/internal';
 import type { LogFormat, LogLevel } from '../adapters/logs/log-options.ts';
 import { logOutput } from '../adapters/logs/log-output.ts';
 import type { PeerDelay } from '../adapters/websocket/delayed-transport.ts';
@@ -119,6 +119,7 @@ type Derived =
 
 interface RawFlags extends Omit<ServerFlags, Derived>, SecurityOptions {
   readonly config?: string;
+  readonly insecure?: boolean;
   readonly server?: Address;
   readonly allowedHost?: readonly string[];
   readonly peerDelay?: readonly PeerDelay[];
@@ -273,6 +274,12 @@ function toServerFlags(command: Command): ServerFlags {
     ...(redisWaitMs !== undefined && { redisWaitMs }),
   };
   const security = securityFlags(raw);
+  if (security === undefined && raw.insecure !== true && !isLoopback(raw.host)) {
+    throw new ConfigError(
+      `--host ${raw.host} without certificates lets anyone who can reach the server read and write all data; secure it with ` +
+        '"kvorum security init" and --security-dir, listen on 127.0.0.1, or pass --insecure if you trust the whole network',
+    );
+  }
   return { ...rest, advertise: raw.advertise, ...derived, ...(security !== undefined && { security }) };
 }
 
@@ -310,16 +317,6 @@ function mayBeShared(seedHost: string, ownHost: string): boolean {
   return isIP(seedHost) === 0 && !['localhost', hostname(), ownHost].includes(seedHost);
 }
 
-/** Returns a warning that the unsecured server is exposed to the network; undefined on loopback. */
-export function exposureWarning(host: string): string | undefined {
-  const isLoopback = host === 'localhost' || host === '::1' || (isIPv4(host) && host.startsWith('127.'));
-  if (isLoopback) return undefined;
-  return (
-    `listens on ${host} without authentication or encryption: anyone who can reach the port can read and write all data; ` +
-    'secure it with "kvorum security init" and --security-dir, or listen on 127.0.0.1'
-  );
-}
-
 function createCommand(): Command {
   const command = new Command('kvorum server').description(
     'Runs a node of a Kvorum cluster. Without -s or --seeds it is the bootstrap node, which the other nodes join.',
@@ -347,7 +344,7 @@ The same cluster with --seeds, run once for each port:
   kvorum server -p PORT --seeds 127.0.0.1:45678,127.0.0.1:45679,127.0.0.1:45680
 
 Three machines behind one DNS name, such as a headless Service, run on each:
-  kvorum server --host 0.0.0.0 --seeds peers.example:45678 --cluster-size 3
+  kvorum server --host 0.0.0.0 --seeds peers.example:45678 --cluster-size 3 --advertise HOST --security-dir certs/HOST
 
 The cluster on this machine with TLS and tokens:
   kvorum security init certs --hosts 127.0.0.1

@@ -124,9 +124,14 @@ export const serverOptions: readonly ServerOption[] = [
     name: 'host',
     kind: 'text',
     argument: 'host',
-    help: 'address to listen on; unless the node is secured, anyone who can reach it can read and write all data',
+    help: 'address to listen on; any but loopback needs certificates or --insecure',
     parse: values.notEmpty,
     default: '127.0.0.1',
+  },
+  {
+    name: 'insecure',
+    kind: 'switch',
+    help: 'allow any --host without certificates; anyone who can reach the node can then read and write all data',
   },
   {
     name: 'advertise',

@@ -63,7 +63,7 @@ import { CorruptRecord, Node, protocols } from '../core/index.ts';
 import { warnUnlessLinearizable } from '../core/lab/consistency-warning.ts';
 import { embedding } from '../process/embedding.ts';
 import type { ServerFlags } from '../config/flags.ts';
-import { defaultDataDir, exposureWarning, packageVersion } from '../config/flags.ts';
+import { defaultDataDir, packageVersion } from '../config/flags.ts';
 import { flags } from '../config/command-line.ts';
 import { NodeActivity } from './node-activity.ts';
 import type { NodeApiParts } from './node-api.ts';
@@ -244,7 +244,7 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   const web = await startWeb(flags, port, security, processMetrics, budget, registry, guard);
   const address = advertisedAddress(flags, web.address);
   // Programs that pass `-p 0` read the port from the first line of the log.
-  logListening(flags, web, redis, directory.path);
+  logListening(web, redis, directory.path);
   logger.info(`has a memory budget of ${showSize(flags.memory.bytes)}`);
 
   // A failure in the background has marked the directory, so no node may run in it.
@@ -344,13 +344,11 @@ function redisPort(): number | undefined {
   return running.redis?.address.port;
 }
 
-function logListening(flags: ServerFlags, web: WebServer, redis: RedisPort | undefined, directory: string): void {
+function logListening(web: WebServer, redis: RedisPort | undefined, directory: string): void {
   if (embedding !== undefined) logger.info(`listens on a private socket, data in ${directory}`);
   else if (startProgress.claimAddressLine()) logger.info(listensOn(web.address, directory));
   if (redis !== undefined) logger.info(`serves the Redis protocol on ${formatAddress(redis.address)}`);
   if (redis?.warning !== undefined) logger.warn(redis.warning);
-  const exposure = flags.security === undefined ? exposureWarning(flags.host) : undefined;
-  if (exposure !== undefined) logger.warn(exposure);
 }
 
 function fullDiskWarning(directory: string): string {

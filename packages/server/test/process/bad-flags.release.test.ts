@@ -35,12 +35,14 @@ describe('exits with status 1 and an explanation for', () => {
     expect(existsSync(directory)).toBe(false);
   });
 
-  it('a host that is not of this machine', async () => {
+  it('a host beyond loopback without certificates', async () => {
     const bench = testBench();
+    const directory = path.join(bench.directory('data'), 'new');
     // This address is in TEST-NET-1 (RFC 5737), so no machine has it.
-    const server = bench.start('-p', '0', '--host', '192.0.2.1', '--data-dir', bench.directory('data'));
+    const server = bench.start('-p', '0', '--host', '192.0.2.1', '--data-dir', directory);
     expect(await server.exit()).toEqual({ code: 1, signal: null });
-    expect(server.output).toContain('192.0.2.1 is not an address of this machine; choose another with --host');
+    expect(server.output).toContain('--host 192.0.2.1 without certificates');
+    expect(existsSync(directory)).toBe(false);
   });
 
   it('a host name that does not exist, without a stack trace', async () => {
@@ -51,6 +53,7 @@ describe('exits with status 1 and an explanation for', () => {
       '0',
       '--host',
       'no-such-host.invalid',
+      '--insecure',
       '--data-dir',
       bench.directory('data'),
     );
@@ -78,19 +81,13 @@ it('--version prints the version and ends with status 0', async () => {
   expect(server.output).toBe(packageVersion());
 });
 
-describe('listening beyond loopback', () => {
-  it.each(['0.0.0.0', '::'])('on %s logs a warning, and accepts only the allowed host names', async (host) => {
+describe('a server with several names', () => {
+  it('accepts only the allowed host names', async () => {
     const bench = testBench();
     const server = bench.start(
-      ...['-p', '0', '--host', host, '--data-dir', bench.directory('data')],
+      ...['-p', '0', '--data-dir', bench.directory('data')],
       ...['--advertise', 'node.example', '--allowed-host', 'one.example', '--allowed-host', 'two.example'],
     );
-    const { level, message } = await server.logged(/without authentication or encryption/);
-    expect([level, message]).toEqual([
-      'warn',
-      `listens on ${host} without authentication or encryption: anyone who can reach the port can read and write all data; ` +
-        'secure it with "kvorum security init" and --security-dir, or listen on 127.0.0.1',
-    ]);
     const { port } = await server.address();
     expect(
       await Promise.all(['node', 'one', 'two', 'three'].map((name) => statusFor(`${name}.example`, port))),

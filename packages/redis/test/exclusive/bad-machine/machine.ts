@@ -48,7 +48,17 @@ export class Machine {
     const seeds = this.#network.hosts.map((host) => `${host}:${PORT}`);
     return this.#bench.startWith(
       { wrapper: [...this.#network.wrapperOf(this.host), ...this.disk.wrapper] },
-      ...['--host', this.host, '--port', `${PORT}`, '--seeds', seeds.join(), '--data-dir', this.directory],
+      ...[
+        '--host',
+        this.host,
+        '--insecure',
+        '--port',
+        `${PORT}`,
+        '--seeds',
+        seeds.join(),
+        '--data-dir',
+        this.directory,
+      ],
       ...['--redis-port', `${REDIS_PORT}`, '--redis-failover'],
       // Every victim must lead some partitions.
       ...['--partitions', '12'],
