@@ -58,7 +58,7 @@ export class Cluster {
   static async form(bench: Bench, size: number, options: ClusterOptions = {}): Promise<Cluster> {
     const cluster = await Cluster.plan(bench, size, options);
     if ((options.mode ?? 'open') !== 'open') await cluster.security.init();
-    cluster.startAll();
+    cluster.startAll(size === 1 ? withoutListening(cluster.address(0), options) : {});
     await cluster.healthy();
     return cluster;
   }
@@ -185,6 +185,13 @@ export class Cluster {
       );
     });
   }
+}
+
+/** A lone node listens for members before it forms, unless the system has chosen its port. */
+function withoutListening({ port }: Address, { program, seeds, nodeOptions = [] }: ClusterOptions): Start {
+  if (program !== undefined || seeds === true) return {};
+  const preload = new URL(`reserved-port.js?port=${port}`, import.meta.url);
+  return { flags: ['-p', '0'], nodeOptions: [...nodeOptions, '--import', preload.href] };
 }
 
 function founderFlags(ports: readonly number[], place: number, options: ClusterOptions): string[] {

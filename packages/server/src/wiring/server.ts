@@ -284,6 +284,8 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
       ...(flags.protocol === undefined ? {} : { protocol: flags.protocol }),
       ...(flags.replace === undefined ? {} : { replaces: flags.replace }),
       allowsCopies: embedding !== undefined,
+      // No cluster knows a port that the system has just chosen.
+      mayHaveMembers: embedding === undefined && (flags.advertise?.port ?? flags.port) !== 0,
       settings,
       release: packageVersion(),
       clients: registry,

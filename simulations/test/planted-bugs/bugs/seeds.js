@@ -41,6 +41,17 @@ export const seedBugs = [
     ],
   },
   {
+    name: 'lone-node-does-not-listen',
+    breaks: 'safety',
+    area: 'formation',
+    wrong: 'The emptied first node of a grown cluster forms a second cluster before a member can dial it.',
+    test: {
+      file: 'packages/server/test/core/node/node.test.ts',
+      title: 'becomes a spare if a member dials it, and stays one after a restart',
+    },
+    edits: [{ at: 'Bootstrap.start', find: 'mayHaveMembers === true', replace: 'false' }],
+  },
+  {
     name: 'lost-seed-counted',
     breaks: 'liveness',
     area: 'formation',

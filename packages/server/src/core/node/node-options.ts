@@ -76,6 +76,8 @@ export interface NodeOptions extends FormationOptions {
   readonly replaces?: NodeId;
   /** Whether a copy of this node's data is a store of its own, which may run beside it. Only for one node. @internal */
   readonly allowsCopies?: boolean;
+  /** Whether an existing cluster may know this address, so that a lone node listens before it forms. @internal */
+  readonly mayHaveMembers?: boolean;
   /** Called when this node cannot be part of the cluster. The caller should stop the process. */
   readonly onRejected: (reason: string) => void;
   /**

@@ -400,6 +400,7 @@ export class NodeCore {
     this.#loop.stop();
     this.#claim.stop();
     this.#joiner.stop();
+    this.#bootstrap.stop();
     this.#seedName?.stop();
     this.#control.stop();
     this.#access.stop();
@@ -444,7 +445,7 @@ export class NodeCore {
    * the caller knows it.
    */
   onStranger(address: Address, clusterId = this.clusterId): void {
-    this.#bootstrap.onForeignNode(address);
+    this.#bootstrap.onPeerCall(address);
     this.#seedName?.onPeerCall(address);
     if (clusterId !== this.clusterId) {
       if (this.state === 'member') this.#foreignCallers.onHandshake(address);

@@ -44,6 +44,7 @@ interface RigOptions {
   readonly seeds?: readonly Address[];
   readonly address?: Address;
   readonly protocol?: string;
+  readonly size?: number;
 }
 
 class Rig {
@@ -65,14 +66,15 @@ class Rig {
     this.node = this.#create(options);
   }
 
-  #create({ join, seeds, address = at(1), protocol = METADATA_PROTOCOL }: RigOptions): Node {
+  #create({ join, seeds, address = at(1), protocol = METADATA_PROTOCOL, size = 3 }: RigOptions): Node {
     const node = new Node(this, {
       address,
       join,
       ...(seeds === undefined ? {} : { seeds }),
-      clusterSize: 3,
+      clusterSize: size,
       partitions: 2,
-      replication: 3,
+      replication: size,
+      mayHaveMembers: true,
       protocol,
       onRejected: (reason) => this.rejections.push(reason),
     });
@@ -238,6 +240,43 @@ describe('the bootstrap node', () => {
       rig.commitAll();
       expect(readIdentity(rig.nodeRecords)?.incarnation).toBe(incarnation);
     }
+  });
+});
+
+describe.each([{ size: 1 }, { size: 1, seeds: [at(1)] }])('an empty lone node with %j', (options) => {
+  const LISTENING_MS = 2 * defaultTimings.redialMsMax;
+  const pass = (rig: Rig, ms: number): string => {
+    rig.commitAll();
+    rig.clock.advance(ms);
+    rig.commitAll();
+    return rig.node.state;
+  };
+
+  it('listens before it forms, whatever check-ins arrive, and not again after a restart', () => {
+    const rig = new Rig(options);
+    expect(pass(rig, LISTENING_MS - 1)).toBe('new');
+    rig.checkIn('fresh', 2);
+    rig.checkIn('spare of a lost cluster', 3, 'cluster-a');
+    expect(pass(rig, 0)).toBe('new');
+    expect(pass(rig, 1)).toBe('member');
+    rig.restart(options);
+    expect(pass(rig, 0)).toBe('member');
+  });
+
+  it('becomes a spare if a member dials it, and stays one after a restart', () => {
+    const rig = new Rig(options);
+    pass(rig, LISTENING_MS - 1);
+    rig.node.onStranger(at(2), 'cluster-a');
+    // The first join request gets no answer.
+    expect(pass(rig, 10 * LISTENING_MS)).toBe('joining');
+    rig.node.onStranger(at(2), 'cluster-a');
+    rig.answerCheckIn({ type: 'spare', layout: layoutOf(2) }, 0);
+    expect(pass(rig, LISTENING_MS)).toBe('spare');
+
+    rig.restart(options);
+    expect(pass(rig, 0)).toBe('joining');
+    rig.answerCheckIn({ type: 'spare', layout: layoutOf(2) }, 0);
+    expect(pass(rig, LISTENING_MS)).toBe('spare');
   });
 });
 

@@ -172,7 +172,7 @@ export class LocalNode implements ThisNode {
   /** Decides whether the node joins a cluster or bootstraps one. */
   #stateWithoutLayout({ random, logger }: LocalPorts): NodeState {
     const { join, seeds } = this.#options;
-    const { bootstrap } = this.contacts;
+    const bootstrap = this.contacts.bootstrap ?? this.#memberAwaitedAlone();
     const wasBootstrapping = this.#identity.node !== 0;
     const storedRoster = wasBootstrapping ? readRoster(this.#records) : undefined;
     const roster = storedRoster ?? [];
@@ -191,6 +191,12 @@ export class LocalNode implements ThisNode {
     const clusterId = resumes ? this.#identity.clusterId : randomId(random);
     const formation = new Formation(this.#options, resumes ? roster : []);
     return { type: 'new', clusterId, formation, entering: false };
+  }
+
+  /** A lone node that has become a spare stays one, although its command line names no member. */
+  #memberAwaitedAlone(): Address | undefined {
+    if (this.#options.clusterSize > 1 || this.spareLayout?.clusterId !== this.#identity.clusterId) return undefined;
+    return this.spareLayout.nodes.find(({ address }) => !this.contacts.isOwn(address))?.address;
   }
 
   #abandonBootstrap(target: Address, logger: Logger): void {
