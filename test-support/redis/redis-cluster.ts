@@ -11,7 +11,8 @@ export async function planRedisCluster(bench: Bench, size: number, options: Clus
   const ports: number[] = [];
   while (ports.length < size) ports.push(await freePort());
   /** Starts or restarts a node with its Redis port. */
-  const start = (place: number) => cluster.start(place, { flags: ['--redis-port', `${ports[place]}`] });
+  const start = (place: number) =>
+    cluster.start(place, { flags: ['--redis-port', `${ports[place]}`, '--redis-allow-flush'] });
   return { cluster, ports, start };
 }
 

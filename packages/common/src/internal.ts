@@ -289,6 +289,7 @@ export type {
   Ending,
   Grant,
   Proof,
+  HoldOptions,
   RedisLogin,
   Report,
   Request,

@@ -80,6 +80,7 @@ test.each([
   [[undefined, { redis: true }], 'got undefined'],
   [[undefined, true], 'as its options'],
   [[{ redis: 6379 }], 'true or false'],
+  [[{ redisAllowFlush: 'no' }], 'redisAllowFlush must be true or false'],
   [[{ timeoutMs: -1 }], 'timeoutMs'],
   [[{ redis: true }, {}], 'neither a string nor a URL'],
 ])('the arguments %j are refused', async (args, words) => {

@@ -3,7 +3,7 @@ import { parseArgs } from 'node:util';
 import { FIRST_PORT, NODES_MAX } from './local-cluster.ts';
 import { PORT_MAX } from './ports.ts';
 
-export const help = `Usage: kvorum local [-p PORT] [--redis-port PORT] [--no-prompt] [--continue-on-error]
+export const help = `Usage: kvorum local [-p PORT] [--redis-port PORT] [--redis-allow-flush] [--no-prompt] [--continue-on-error]
 
 Starts three servers on this machine and opens a prompt on them; leaving the prompt stops them. Their data and logs stay in
 .kvorum/local of the directory it is started in, which Git ignores. A server that dies is restarted. Without a terminal,
@@ -21,6 +21,8 @@ A node that is killed there stays down until it is restarted. Added nodes start 
   --redis-port PORT  serve the Redis protocol: the first server there (0 picks a free port), the others on free ports.
                      All are printed, and each is a Sentinel for the master name "kvorum".
                      In a new cluster, the first server leads all partitions, as after "kvorum cluster set leaders single"
+  --redis-allow-flush
+                     allow FLUSHALL, and FLUSHDB in database 0, which also delete the keys of Kvorum's own clients
   --no-prompt        read no input, print "Ready: URL" once the servers serve, and run until SIGTERM or Ctrl-C.
                      SIGHUP stops it only if its output goes to a terminal. npx does not forward SIGTERM to it
   --continue-on-error
@@ -37,6 +39,7 @@ Examples:
 export interface Flags {
   readonly firstPort: number;
   readonly redisPort: number | undefined;
+  readonly redisAllowFlush: boolean;
   readonly noPrompt: boolean;
   readonly continueOnError: boolean;
 }
@@ -46,6 +49,7 @@ export function parseFlags(argv: readonly string[]): Flags | undefined {
   const options = {
     port: { type: 'string', short: 'p' },
     'redis-port': { type: 'string' },
+    'redis-allow-flush': { type: 'boolean' },
     'no-prompt': { type: 'boolean' },
     'continue-on-error': { type: 'boolean' },
     help: { type: 'boolean', short: 'h' },
@@ -56,6 +60,7 @@ export function parseFlags(argv: readonly string[]): Flags | undefined {
   return {
     firstPort: parsePort(port, PORT_MAX - 2),
     redisPort: redisPort === undefined ? undefined : parsePort(redisPort, PORT_MAX),
+    redisAllowFlush: values['redis-allow-flush'] === true,
     noPrompt: values['no-prompt'] === true,
     continueOnError: values['continue-on-error'] === true,
   };

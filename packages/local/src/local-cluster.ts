@@ -47,6 +47,8 @@ export interface LocalClusterOptions {
    * @internal
    */
   readonly redisPort?: number | undefined;
+  /** Whether the servers get `--redis-allow-flush`. @internal */
+  readonly redisAllowFlush?: boolean | undefined;
   /** The script that the servers run instead of that of `@kvorum/server`. @internal */
   readonly program?: string | undefined;
   /** Receives messages for the user about data of an earlier release in the directory. */
@@ -67,7 +69,8 @@ export class LocalCluster {
   /** The Redis port of the first server. */
   readonly #redisPort: number | undefined;
   readonly #ports: PortChooser;
-  readonly #program: string | undefined;
+  /** The options that all servers share. */
+  readonly #common: Pick<ServerProcessOptions, 'host' | 'program' | 'redisAllowFlush'>;
   readonly #signal: AbortSignal | undefined;
   readonly #servers: ServerProcess[] = [];
   /** Servers that were ended on purpose, and are not restarted. */
@@ -80,13 +83,13 @@ export class LocalCluster {
     directory: string,
     firstPort: number,
     ports: PortChooser,
-    { redisPort, program, signal }: LocalClusterOptions,
+    { redisPort, redisAllowFlush, program, signal }: LocalClusterOptions,
   ) {
     this.#directory = directory;
     this.#firstPort = firstPort;
     this.#redisPort = redisPort;
     this.#ports = ports;
-    this.#program = program;
+    this.#common = { host: HOST, program, redisAllowFlush };
     this.#signal = signal;
   }
 
@@ -233,7 +236,7 @@ export class LocalCluster {
   #create(options: Omit<ServerProcessOptions, 'host' | 'dataDir' | 'program'>): ServerProcess {
     const dataDir = path.join(this.#directory, options.name);
     makePrivate(dataDir);
-    const server = new ServerProcess({ ...options, host: HOST, dataDir, program: this.#program });
+    const server = new ServerProcess({ ...options, ...this.#common, dataDir });
     this.#servers.push(server);
     return server;
   }

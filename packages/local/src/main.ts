@@ -63,7 +63,7 @@ const ADMIN_TIMEOUT_MS = 20_000;
 const SESSION_END_MS = 2000;
 
 async function run(flags: Flags, mode: Mode, signal: AbortSignal): Promise<number> {
-  const { firstPort, redisPort } = flags;
+  const { firstPort, redisPort, redisAllowFlush } = flags;
   const directory = path.resolve('.kvorum', 'local');
   const interactive = mode === 'prompt';
   const spinner = interactive ? startSpinner('Starting the servers ...') : undefined;
@@ -78,7 +78,7 @@ async function run(flags: Flags, mode: Mode, signal: AbortSignal): Promise<numbe
     makeDirectory(directory);
     hideFromGit(directory);
     const wantsSingleLeader = redisPort !== undefined && !hasCluster(directory);
-    cluster = await LocalCluster.start(directory, { firstPort, redisPort, onNotice, signal });
+    cluster = await LocalCluster.start(directory, { firstPort, redisPort, redisAllowFlush, onNotice, signal });
     await cluster.ready();
     hasStarted = true;
     if (wantsSingleLeader) await setSingleLeader(cluster, signal);

@@ -32,6 +32,7 @@ export interface ServerProcessOptions {
   readonly partitions?: number | undefined;
   /** The port of the Redis protocol, if this server serves it. */
   readonly redisPort?: number | undefined;
+  readonly redisAllowFlush?: boolean | undefined;
   /** The script to run instead of that of `@kvorum/server`. @internal */
   readonly program?: string | undefined;
 }
@@ -96,7 +97,16 @@ export class ServerProcess {
   }
 
   start(): void {
-    const { port, dataDir, join, seeds, partitions, redisPort, program = serverProgram } = this.#options;
+    const {
+      port,
+      dataDir,
+      join,
+      seeds,
+      partitions,
+      redisPort,
+      redisAllowFlush,
+      program = serverProgram,
+    } = this.#options;
     // Another run may be writing to it, to find out that this one is in its way.
     const log = openSync(this.logFile, 'a', OWNER_ONLY);
     fchmodSync(log, OWNER_ONLY);
@@ -111,6 +121,7 @@ export class ServerProcess {
       ...(seeds === undefined ? [] : ['--seeds', seeds.join(',')]),
       ...(partitions === undefined ? [] : ['--partitions', String(partitions)]),
       ...(redisPort === undefined ? [] : ['--redis-port', String(redisPort)]),
+      ...(redisAllowFlush === true ? ['--redis-allow-flush'] : []),
     ];
     // Detached from the terminal, so that Ctrl-C at the prompt is the prompt's; the channel ends it with this process.
     const child = spawn(process.execPath, args, {

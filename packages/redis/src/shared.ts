@@ -41,6 +41,8 @@ export interface RedisGatewayOptions {
   readonly configFile?: string | undefined;
   /** The master name for which the gateway answers as a Sentinel. */
   readonly sentinelName?: string | undefined;
+  /** Whether FLUSHALL, and FLUSHDB in database 0, are refused at the moment. Default: never. */
+  readonly refusesFlush?: () => boolean;
   /** Starts a thread that runs this CommonJS text. */
   readonly startThread: (program: string) => Worker;
   /** A command threw an unexpected error. */
@@ -86,6 +88,7 @@ export class Shared {
   readonly release: string;
   readonly connectionsMax: number;
   readonly configFile: string | undefined;
+  readonly refusesFlush: () => boolean;
   readonly onError: (error: unknown) => void;
   readonly limits: Limits;
   /** How long a command waits for the cluster: `redisWaitMs`. */
@@ -124,6 +127,7 @@ export class Shared {
     this.release = release;
     this.connectionsMax = options.connectionsMax ?? settings.limits.clientConnectionsMax;
     this.configFile = options.configFile;
+    this.refusesFlush = options.refusesFlush ?? (() => false);
     this.limits = settings.limits;
     this.waitMs = settings.timings.redisWaitMs;
     const { redisResultBytesMax } = settings.limits;

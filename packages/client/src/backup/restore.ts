@@ -120,7 +120,10 @@ async function admit(
   }
   const unfinished = [...marked.values()].map(({ marker }) => marker);
   if (unfinished.length === 0 && hidden === present)
-    throw notEmpty(present, 'they belong to the Redis port: send FLUSHALL there, or use a new cluster');
+    throw notEmpty(
+      present,
+      'they belong to the Redis port: send FLUSHALL there (see --redis-allow-flush), or use a new cluster',
+    );
   if (unfinished.length === 0)
     throw notEmpty(present, 'it has no unfinished restore to complete. "restore --prefix" works on a live cluster');
   const other = unfinished.find((marker) => marker.digest !== digest);

@@ -5,6 +5,7 @@
  * State: the starts in flight. The clients of one thread share a start, so a crash costs one process, not one for each.
  */
 import { KvorumError } from '@kvorum/common';
+import type { HoldOptions } from '@kvorum/common/internal';
 import { delay } from '../adapters/system-clock.ts';
 import type { Directory } from './directory.ts';
 import { Hold } from './hold.ts';
@@ -20,15 +21,15 @@ const STARTS = Symbol.for('kvorum.server-starts');
 /** Each start resolves with its failure, or with undefined once the server serves. */
 type Starts = Map<string, Promise<KvorumError | undefined>>;
 
-export async function attach(directory: Directory, redis: boolean): Promise<Hold> {
+export async function attach(directory: Directory, options: HoldOptions): Promise<Hold> {
   let failures = 0;
   for (;;) {
-    const taken = await Hold.take(directory.path, redis);
+    const taken = await Hold.take(directory.path, options);
     if (taken instanceof Hold) return taken;
     // The directory was in use by a server that has now made way.
     if (taken === 'ended') failures = 0;
 
-    const started = await startOrJoin(directory, redis);
+    const started = await startOrJoin(directory, options);
     if (started === undefined) continue;
     if (!(started instanceof KvorumError)) return started;
     const pauseMs = PAUSES_MS[failures];
@@ -39,7 +40,7 @@ export async function attach(directory: Directory, redis: boolean): Promise<Hold
 }
 
 /** Resolves with undefined if another client has started the server. */
-async function startOrJoin(directory: Directory, redis: boolean): Promise<Hold | KvorumError | undefined> {
+async function startOrJoin(directory: Directory, options: HoldOptions): Promise<Hold | KvorumError | undefined> {
   const shared = globalThis as { [STARTS]?: Starts };
   shared[STARTS] ??= new Map();
   const starts = shared[STARTS];
@@ -49,7 +50,7 @@ async function startOrJoin(directory: Directory, redis: boolean): Promise<Hold |
     const failure = await inFlight;
     return failure && new KvorumError(failure.code, failure.message);
   }
-  const started = start(directory, redis).finally(() => starts.delete(key));
+  const started = start(directory, options).finally(() => starts.delete(key));
   const failure = started.then((outcome) => (outcome instanceof KvorumError ? outcome : undefined));
   // A rejection reaches the starter through `started`, and perhaps nobody through `failure`.
   failure.catch(() => undefined);
@@ -57,11 +58,11 @@ async function startOrJoin(directory: Directory, redis: boolean): Promise<Hold |
   return started;
 }
 
-async function start(directory: Directory, redis: boolean): Promise<Hold | KvorumError> {
+async function start(directory: Directory, options: HoldOptions): Promise<Hold | KvorumError> {
   checkPermissionModel(directory);
   const launch = await ServerLaunch.start(directory, await findServerProgram(directory));
   // The server is known to be running, so its proof needs no timeout.
-  const taken = (await launch.hasClaimed()) ? await Hold.take(directory.path, redis, 0) : undefined;
+  const taken = (await launch.hasClaimed()) ? await Hold.take(directory.path, options, 0) : undefined;
   launch.release();
   if (!(taken instanceof Hold)) return launch.failure();
   launch.detach();

@@ -9,7 +9,7 @@ import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { retryIfHeld } from '../adapters/held-files.ts';
 import { KvorumError } from '@kvorum/common';
-import type { RedisLogin, Request } from '@kvorum/common/internal';
+import type { HoldOptions, RedisLogin, Request } from '@kvorum/common/internal';
 import { SocketRefused } from '../adapters/dial-trouble.ts';
 import { backgroundClock } from '../adapters/system-clock.ts';
 import { attach } from './attach.ts';
@@ -25,8 +25,8 @@ const RESTART_PAUSE_MS = 5000;
 export class EmbeddedServer {
   readonly #directory: Directory;
   #redis: RedisAccess | undefined;
-  /** Whether the application has `redisUrl`, which cannot follow a change of the port. */
-  readonly #hasGivenUrl: boolean;
+  /** With `redis`, the application has `redisUrl`, which cannot follow a change of the port. */
+  readonly #options: HoldOptions;
   #servingRedis: Promise<RedisAccess> | undefined;
   /** Has no links once the server is held. A deployment may remove a link, and a restart must still find the store. */
   #realPath: string;
@@ -37,11 +37,11 @@ export class EmbeddedServer {
   /** The latest warning of this outage, which is not repeated. */
   #warning: string | undefined;
 
-  constructor(directory: Directory, redis: boolean) {
+  constructor(directory: Directory, options: HoldOptions) {
     this.#directory = directory;
     this.#realPath = directory.path;
-    this.#hasGivenUrl = redis;
-    this.#redis = redis ? this.#newRedisAccess() : undefined;
+    this.#options = options;
+    this.#redis = options.redis ? this.#newRedisAccess() : undefined;
   }
 
   get redisUrl(): string | undefined {
@@ -73,7 +73,7 @@ export class EmbeddedServer {
     this.#redis ??= this.#newRedisAccess();
     await this.#attaching;
     // A server opens its Redis port when it grants a hold, and keeps the port after that hold's release.
-    const hold = await Hold.take(this.#realPath, true);
+    const hold = await Hold.take(this.#realPath, { redis: true });
     if (!(hold instanceof Hold) || hold.grant.redis === undefined)
       throw new KvorumError('unavailable', this.#describe(this.#warning ?? 'does not answer; try again'));
     await this.#redis.follow(hold.grant.redis).finally(() => hold.release());
@@ -115,12 +115,12 @@ export class EmbeddedServer {
 
   async #attach(): Promise<Hold> {
     const directory = { ...this.#directory, path: this.#realPath };
-    const hasRedis = this.#redis !== undefined;
+    const options = { ...this.#options, redis: this.#redis !== undefined };
     try {
-      return await attach(directory, hasRedis);
+      return await attach(directory, options);
     } catch (error) {
       if (directory.user === undefined || directory.mayRunAsRoot !== true) throw error;
-      return attach({ ...directory, user: undefined }, hasRedis);
+      return attach({ ...directory, user: undefined }, options);
     }
   }
 
@@ -159,7 +159,7 @@ export class EmbeddedServer {
     const formerUrl = this.redisUrl;
     await this.#keep(hold);
     // The URL has a password, which must not reach a log.
-    if (this.#hasGivenUrl && this.redisUrl !== formerUrl)
+    if (this.#options.redis && this.redisUrl !== formerUrl)
       this.#warn('was restarted, but another program has its Redis port; connect Redis clients to the new redisUrl');
   }
 

@@ -1,6 +1,6 @@
 /** A connection that holds an embedded server open. */
 import type { Socket } from 'node:net';
-import type { Ending, Grant } from '@kvorum/common/internal';
+import type { Ending, Grant, HoldOptions } from '@kvorum/common/internal';
 import { sendLine } from '@kvorum/common/internal';
 import type { Endpoint } from './endpoint.ts';
 import { ask, findEndpoint } from './endpoint.ts';
@@ -27,10 +27,10 @@ export class Hold {
    * Resolves with undefined unless the directory's own server answers, and with 'ended' once a server that had no
    * holder left is gone.
    */
-  static async take(directory: string, redis: boolean, timeoutMs?: number): Promise<Hold | 'ended' | undefined> {
+  static async take(directory: string, options: HoldOptions, timeoutMs?: number): Promise<Hold | 'ended' | undefined> {
     const endpoint = findEndpoint(directory);
     if (endpoint === undefined) return undefined;
-    const exchange = await ask<Grant & Ending>(endpoint, { type: 'hold', redis }, { timeoutMs });
+    const exchange = await ask<Grant & Ending>(endpoint, { type: 'hold', ...options }, { timeoutMs });
     if (exchange === undefined) return undefined;
     const { socket, answer } = exchange;
     if (answer.isEnding !== true) return new Hold(endpoint, answer as Grant, socket);

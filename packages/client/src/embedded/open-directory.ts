@@ -1,4 +1,5 @@
 /** Opens a directory for an application, for `open` of `kvorum/local`. */
+import type { HoldOptions } from '@kvorum/common/internal';
 import { KeepAlive } from '../adapters/keep-alive.ts';
 import { callError } from '../calls/boundary/call-error.ts';
 import type { Client, ConnectOptions } from '../client/client.ts';
@@ -10,9 +11,9 @@ import { EmbeddedServer } from './embedded-server.ts';
 /** A directory is finalized only once, and the timeout of the application's calls may be too short for that. */
 const FINALIZE_TIMEOUT_MS = 30_000;
 
-/** With `redis`, the client has the property `redisUrl`. */
-export async function openDirectory(directory: Directory, redis: boolean, options: ConnectOptions): Promise<Client> {
-  const server = new EmbeddedServer({ ...directory, user: ownerToActAs(directory.path), mayRunAsRoot: true }, redis);
+/** With `hold.redis`, the client has the property `redisUrl`. */
+export async function openDirectory(directory: Directory, hold: HoldOptions, options: ConnectOptions): Promise<Client> {
+  const server = new EmbeddedServer({ ...directory, user: ownerToActAs(directory.path), mayRunAsRoot: true }, hold);
   const { signal } = options;
   let client: Client | undefined;
   try {
@@ -25,5 +26,5 @@ export async function openDirectory(directory: Directory, redis: boolean, option
     throw callError(error, 'open');
   }
   // The property is not enumerable, so that a log of the client does not show the password.
-  return redis ? Object.defineProperty(client, 'redisUrl', { get: () => server.redisUrl }) : client;
+  return hold.redis ? Object.defineProperty(client, 'redisUrl', { get: () => server.redisUrl }) : client;
 }

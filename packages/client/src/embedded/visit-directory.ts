@@ -27,7 +27,7 @@ import { EmbeddedServer } from './embedded-server.ts';
 export async function visitDirectory(path: string, options: ConnectOptions): Promise<Client> {
   const settings = settingsOf(options);
   try {
-    const client = await embeddedClient(new EmbeddedServer(existingDirectory(path), false), options);
+    const client = await embeddedClient(new EmbeddedServer(existingDirectory(path), { redis: false }), options);
     await awaitLeaders(client, options.signal);
     return client;
   } catch (error) {

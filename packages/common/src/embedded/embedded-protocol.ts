@@ -45,8 +45,15 @@ export interface Proof {
   readonly proof: string;
 }
 
+export interface HoldOptions {
+  /** Whether the server must open its Redis port. */
+  readonly redis: boolean;
+  /** Whether that port serves FLUSHALL, and FLUSHDB in database 0, while the hold lasts. */
+  readonly redisAllowFlush?: boolean;
+}
+
 export type Request =
-  | { readonly type: 'hold'; readonly redis: boolean }
+  | ({ readonly type: 'hold' } & HoldOptions)
   | { readonly type: 'client' }
   /** A Redis client's connection that the opener relays. That client must log in with `password`. */
   | { readonly type: 'redis'; readonly password: string };

@@ -14,6 +14,11 @@ export type OpenLocation = string | { readonly href: string };
 export interface OpenOptions extends Omit<ConnectOptions, 'servers'> {
   /** Whether a directory's server also serves the Redis protocol, at `redisUrl`. Default: false. */
   readonly redis?: boolean | undefined;
+  /**
+   * Whether a directory's Redis port serves FLUSHALL, and FLUSHDB in database 0, until this client closes. Both also
+   * delete the keys of Kvorum's own clients. A temporary directory always serves them. Default: false.
+   */
+  readonly redisAllowFlush?: boolean | undefined;
 }
 
 /** The result of {@link open}. */
@@ -27,6 +32,7 @@ export interface OpenedClient extends Client {
 
 const OPEN_OPTIONS = {
   redis: true,
+  redisAllowFlush: true,
   name: true,
   timeoutMs: true,
   signal: true,
@@ -68,12 +74,14 @@ export async function open(...args: [first?: unknown, second?: OpenOptions | und
   const options = isOptionsFirst ? (first as OpenOptions) : second;
   // An ignored `{ directory }` would put the data in a temporary directory.
   refuseUnknownOptions('open', options, OPEN_OPTIONS);
-  const { redis = false, ...connectOptions } = options ?? {};
-  if (typeof redis !== 'boolean') throw new KvorumError('bad-request', 'the option redis must be true or false');
+  const { redis = false, redisAllowFlush = false, ...connectOptions } = options ?? {};
+  const hold = { redis, redisAllowFlush };
+  for (const [name, value] of Object.entries(hold))
+    if (typeof value !== 'boolean') throw new KvorumError('bad-request', `the option ${name} must be true or false`);
 
   const location = args.length === 0 || isOptionsFirst ? temporaryDirectory() : parseLocation(first);
   if (location.type === 'url') return connectAllowingExit(location.url, connectOptions);
-  return openDirectory({ ...location, importPackedServer }, redis, connectOptions);
+  return openDirectory({ ...location, importPackedServer }, hold, connectOptions);
 }
 
 /** Every bundler and file tracer follows an import. A program that finds the installed server never loads this one. */

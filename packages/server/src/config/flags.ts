@@ -88,6 +88,8 @@ export interface ServerFlags {
   readonly redisSentinelName?: string;
   /** Whether the Redis port closes while the node reaches no quorum. @internal */
   readonly redisFailover?: boolean;
+  /** Whether the Redis port serves FLUSHALL, and FLUSHDB in database 0. @internal */
+  readonly redisAllowFlush?: boolean;
   /** Whether `/metrics` also reports the coverage marks. */
   readonly metricsDebug?: boolean;
   readonly logLevel: LogLevel;

@@ -265,6 +265,11 @@ export const serverOptions: readonly ServerOption[] = [
     parse: values.upToAnHour,
   },
   {
+    name: 'redis-allow-flush',
+    kind: 'switch',
+    help: "allow FLUSHALL, and FLUSHDB in database 0, which also delete the keys of Kvorum's own clients",
+  },
+  {
     name: 'redis-failover',
     kind: 'switch',
     help: 'close the Redis port and its connections after about 10s without a quorum, so that clients move to another node; it reopens with the quorum. A node that Sentinels stop naming for packet loss closes its connections once',

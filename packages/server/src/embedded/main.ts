@@ -87,7 +87,7 @@ async function start(given: string, isTemporary: boolean, loadServer: () => Prom
   });
   const gate = new Gate(directory.id, (socket, request) => {
     // This opener waits until the process has ended, and then starts another.
-    if (request.type === 'hold' && !holds.add(socket)) sendLine(socket, { isEnding: true } satisfies Ending);
+    if (request.type === 'hold' && !holds.add(socket, request)) sendLine(socket, { isEnding: true } satisfies Ending);
     else void serving.then((service) => service.serve(socket, request));
   });
   const filesForOpeners = [path.join(directory.path, 'LOCK'), ...(await gate.open(directory.runFolder))];
@@ -105,6 +105,7 @@ async function start(given: string, isTemporary: boolean, loadServer: () => Prom
   embed({
     directory,
     port,
+    allowsFlush: () => isTemporary || holds.allowFlush,
     onDataIntact: (logger) => {
       const lost = hasStarted && !isRestarting ? findLost(filesForOpeners) : undefined;
       if (lost === undefined) return;

@@ -21,6 +21,8 @@ export interface Embedding {
   readonly directory: DataDirectory;
   /** Replaces the node's TCP port. */
   readonly port: PortClaim;
+  /** Whether the Redis port serves FLUSHALL, and FLUSHDB in database 0, at the moment. */
+  allowsFlush(): boolean;
   /** Called whenever the server has checked that its data is still in the directory. */
   onDataIntact(logger: Logger): void;
   onStarted(server: EmbeddedServer): Promise<void>;

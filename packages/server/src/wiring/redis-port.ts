@@ -54,6 +54,7 @@ export interface RedisPortDependencies {
   readonly guard: RequestGuard | undefined;
   /** The check of an embedded server's password, which gives all rights. */
   readonly isPassword?: PasswordCheck | undefined;
+  readonly refusesFlush: () => boolean;
   readonly layout: () => Layout | undefined;
   readonly quotas: () => readonly QuotaStatus[];
   readonly revisionOf: (group: GroupId, scope: KeyScope) => Version | undefined;
@@ -110,6 +111,7 @@ export async function openRedisPort(at: Address, dependencies: RedisPortDependen
     connectionsMax: budget.slots,
     configFile: flags.configFile,
     sentinelName: flags.redisSentinelName,
+    refusesFlush: dependencies.refusesFlush,
     startThread: (program) => startThread('redis', program, YOUNG_GENERATION_MIB, STACK_MIB),
     onError: (error) => {
       const cause = error instanceof Error ? error.stack : String(error);

@@ -401,6 +401,7 @@ async function startRedis(
       registry,
       guard,
       isPassword,
+      refusesFlush: () => (embedding?.allowsFlush() ?? flags.redisAllowFlush) !== true,
       dialingNode,
       layout: () => dialingNode()?.node.knownLayout,
       status: () => running.node?.report(),

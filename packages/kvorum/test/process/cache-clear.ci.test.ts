@@ -1,0 +1,56 @@
+/** Clearing a cache through the Redis port leaves the keys of Kvorum's own clients. */
+import { Redis } from 'ioredis';
+import { expect, test } from 'vitest';
+import type { Bench } from '@kvorum/test-support/servers/bench';
+import { freePort, testBench } from '@kvorum/test-support/servers/bench';
+import { Cluster } from '@kvorum/test-support/servers/cluster';
+import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { HOST } from '@kvorum/test-support/servers/platform';
+import { open, redisOptions } from '../../src/local.ts';
+import { openIn } from './support/openers.ts';
+
+const REFUSAL = /^NOPERM .*--redis-allow-flush.*redisAllowFlush/;
+
+function redisAt(bench: Bench, target: string | object | undefined): Redis {
+  const redis = new Redis(target as string).on('error', () => undefined);
+  bench.atEnd(() => redis.disconnect());
+  return redis;
+}
+
+test('a directory refuses to flush database 0, except while an opener allows it', async () => {
+  const bench = testBench();
+  const directory = bench.directory('data');
+  const db = await openIn(bench, directory);
+  const redis = redisAt(bench, await redisOptions(db));
+  const other = redisAt(bench, { ...(await redisOptions(db)), db: 2 });
+  await Promise.all([db.put('city', 'Lund'), other.set('page', 'html')]);
+  for (const command of ['flushdb', 'flushall']) {
+    await expect(redis.call(command, 'async')).rejects.toThrow(REFUSAL);
+    await expect(redis.multi([['call', command]]).exec()).rejects.toThrow('EXECABORT');
+    await expect(redis.eval(`return redis.call('${command}')`, 0)).rejects.toThrow("unsupported in Kvorum's scripts");
+  }
+  await expect(other.flushall()).rejects.toThrow(REFUSAL);
+  expect([await db.count(), await other.dbsize()]).toEqual([1, 1]);
+  await other.flushdb();
+  expect([await db.count(), await other.dbsize()]).toEqual([1, 0]);
+
+  const operator = await openIn(bench, directory, { redisAllowFlush: true });
+  await redis.flushall();
+  expect(await db.count()).toBe(0);
+  await operator.close();
+  await expect(redis.flushall()).rejects.toThrow(REFUSAL);
+});
+
+test('a temporary directory allows FLUSHALL', async () => {
+  await using db = await open({ redis: true, timeoutMs: WAIT_MS_MAX });
+  await db.put('city', 'Lund');
+  await redisAt(testBench(), db.redisUrl).flushall();
+  expect(await db.count()).toBe(0);
+});
+
+test('a server refuses FLUSHALL without --redis-allow-flush', async () => {
+  const bench = testBench();
+  const port = await freePort();
+  await Cluster.form(bench, 1, { partitions: 1, flags: ['--redis-port', `${port}`] });
+  await expect(redisAt(bench, { host: HOST, port }).flushall()).rejects.toThrow(REFUSAL);
+});
