@@ -49,8 +49,7 @@ import type {
   RecordPage,
   UpdateOptions,
 } from '../records/buckets/buckets.ts';
-import type { Condition } from '../records/buckets/conditions.ts';
-import { matchOf, readRecord, timeLeftOf } from '../records/buckets/conditions.ts';
+import { CheckedPut, Condition, GivenValue, timeLeftOf } from '../records/buckets/conditions.ts';
 import type { Deletion } from '../records/buckets/deletion.ts';
 import { DELETE } from '../records/buckets/deletion.ts';
 import { InvalidValueError } from '../records/buckets/invalid-value-error.ts';
@@ -63,6 +62,8 @@ import { KeySource } from '../records/indexes/key-source.ts';
 import { reindex } from '../records/indexes/reindex.ts';
 import { deleteUnlistedEntries } from '../records/indexes/stale-entries.ts';
 import { refuseInAttempt, runAsAttempt } from '../calls/boundary/enclosing-attempts.ts';
+import { hasLog } from '../core/data-path/admission.ts';
+import { expectingRejection } from '../records/transactions/commit-indexed.ts';
 import { IndexedWrites } from '../records/transactions/indexed-writes.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
 import { storedValueOf } from '../calls/boundary/large-redis-values.ts';
@@ -76,13 +77,23 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   readonly #indexes: BucketIndexes<Output> | undefined;
   /** Set if there is an index to maintain. It then takes the writes of single keys in place of the client. */
   readonly #indexed: IndexedWrites | undefined;
+  readonly #openRaw: (() => IndexedBucket<Input, Input>) | undefined;
+  #raw: IndexedBucket<Input, Input> | undefined;
 
-  /** `client` and its `scope` take stored keys. */
-  constructor(client: Client, scope: ClientScope, updates: UpdateQueue, name: string, options: FormatOptions<Output>) {
+  /** `client` and its `scope` take stored keys. A bucket without `openRaw` is itself the raw view. */
+  constructor(
+    client: Client,
+    scope: ClientScope,
+    updates: UpdateQueue,
+    name: string,
+    options: FormatOptions<Output>,
+    openRaw?: () => IndexedBucket<Input, Input>,
+  ) {
+    this.#openRaw = openRaw;
     this.name = name;
     this.#client = client;
     this.#updates = updates;
-    this.#format = new BucketFormat(name, options, scope.keyScope);
+    this.#format = new BucketFormat(name, options, scope.keyScope, openRaw === undefined);
     this.#scope = scope;
     registerFormat(this, this.#format);
     if (options.indexes === undefined) return;
@@ -90,6 +101,11 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     if (this.#indexes.all.length === 0) return;
     this.#indexed = new IndexedWrites(scope, updates, this.#indexes);
     registerIndexes(this, this.#indexes);
+  }
+
+  get raw(): IndexedBucket<Input, Input> {
+    this.#raw ??= this.#format.readsOutput ? this.#openRaw?.() : undefined;
+    return this.#raw ?? (this as IndexedBucket<unknown, Input> as IndexedBucket<Input, Input>);
   }
 
   async get(key: string, options?: GetOptions): Promise<BucketResult<Output> | undefined> {
@@ -120,38 +136,32 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   async create(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
     refuseInAttempt(this.#scope.context);
     refuseUnknownOptions("a bucket's create", options, known.write);
-    const { given, stored } = this.#format.prepare(key, value);
-    const bytes = stored instanceof Promise ? await stored : stored;
-    const fullKey = this.#format.fullKey(key);
-    const result = await this.#writes.cas(fullKey, { expectedVersion: 0 }, bytes, this.#writeOptions(options, given));
+    const result = await this.#putIfAbsent(key, { expectedVersion: 0 }, value, options);
     if (result.applied) return { version: result.version, served: result.served };
     throw new KvorumError('already-exists', 'the key exists, so nothing was written; use put or update to replace it');
   }
 
   async cas(
     key: string,
-    expectation: BucketExpectation<Input>,
-    next: Input,
+    expectation: BucketExpectation<Input | Output>,
+    next: Input | Output,
     options: WriteOptions = {},
   ): Promise<BucketCasResult<Output>> {
     refuseInAttempt(this.#scope.context);
     refuseUnknownOptions("a bucket's cas", options, known.write);
     const format = this.#format;
-    const { given, stored } = format.prepare(key, next);
-    const encoded = this.#encodeExpectation(key, expectation);
-    const bytes = stored instanceof Promise ? await stored : stored;
-    const condition = format.hasSchema ? conditionOf(encoded) : undefined;
-    const writeOptions = this.#writeOptions(options, given, condition);
-    const result = await (condition === undefined
-      ? this.#writes.cas(format.fullKey(key), encoded, bytes, writeOptions)
-      : this.#casAfterRead(key, encoded, condition, bytes, writeOptions));
+    const { expected, expectedVersion = 0 } = Object(expectation) as { expected?: unknown; expectedVersion?: Version };
+    const isForAbsent = expected === undefined && expectedVersion === 0;
+    const result = await (isForAbsent
+      ? this.#putIfAbsent(key, expectation as Expectation, next, options)
+      : this.#replaceIf(key, expectation as Expectation, next, options));
     if (result.applied) return result;
     const { version, served } = result;
     const value = storedValueOf(result);
     return { applied: false, version, value: value && (await format.entryOf(key, { version, value })).value, served };
   }
 
-  async update<Next extends Input | Deletion | undefined>(
+  async update<Next extends Input | Output | Deletion | undefined>(
     key: string,
     change: (current: Output | undefined) => Next | Promise<Next>,
     options: UpdateOptions = {},
@@ -159,8 +169,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     refuseInAttempt(this.#scope.context);
     refuseUnknownOptions('update', options, { ...known.expiry, ...known.transaction });
     if (typeof change !== 'function') throw badArgument('update takes a function', change);
-    const format = this.#format;
-    const fullKey = format.fullKey(key);
+    const fullKey = this.#format.fullKey(key);
     checkCounterExpiry(options);
     const { ttlMs: ownTtlMs, keepTtl, lease, attempts } = options;
     const { ttlMs } = this.#withDefaultTtl({ ttlMs: ownTtlMs, lease });
@@ -176,11 +185,8 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
             tx.in(this).delete(key);
             return undefined;
           }
-          const attempt = tx as Attempt<unknown>;
-          const { stored, output } = await format.prepareAsRead(key, next, attempt.strippedFrom(fullKey));
           const expiry = keeps && found !== undefined ? { keepTtl: true } : { ttlMs, lease };
-          attempt.putEncoded(this, key, stored, expiry);
-          return output;
+          return (tx as Attempt<unknown>).putAsRead(this, key, next, expiry);
         },
         { ...callOptions, attempts, ...guarded },
       ),
@@ -282,7 +288,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   async revert(key: string, version: Version, options: RevertOptions = {}): Promise<RevertResult> {
     if (!isPlainObject(options)) throw badArgument('options must be an object', options);
     const format = this.#format;
-    const check = (value: Uint8Array) => format.entryOf(key, { version, value });
+    const check = (value: Uint8Array) => format.validating.entryOf(key, { version, value });
     const commit = this.#indexed?.commitOf(format.fullKey(key));
     const ruled: BucketRevertOptions = {
       ...options,
@@ -333,39 +339,43 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     return found && { ...(await this.#format.entryOf(key, found)), served: found.served };
   }
 
-  async #casAfterRead(
-    key: string,
-    expectation: Expectation,
-    condition: Condition,
-    next: Uint8Array,
-    options: WriteOptions,
-  ): Promise<CasResult> {
-    const { context } = this.#scope;
-    const fullKey = this.#format.fullKey(key);
-    const leftMs = timeLeftOf(context, options);
-    const match = await matchOf(this.#format, key, condition, await readRecord(context, fullKey, options));
-    const required = match && condition instanceof Uint8Array ? { ...expectation, expected: match.bytes } : expectation;
-    const bytes = (await match?.keepStripped(next)) ?? next;
-    return this.#writes.cas(fullKey, required, bytes, { ...options, timeoutMs: leftMs() });
+  async #putIfAbsent(key: string, expectation: Expectation, value: unknown, options: WriteOptions): Promise<CasResult> {
+    const { given, stored } = this.#format.prepare(key, value);
+    const bytes = stored instanceof Promise ? await stored : stored;
+    return this.#writes.cas(this.#format.fullKey(key), expectation, bytes, this.#writeOptions(options, given));
   }
 
-  #writeOptions(options: WriteOptions, given: Uint8Array, condition?: Condition): WriteOptions {
-    const checks = condition instanceof Uint8Array ? [condition] : [];
-    return withGivenValues(this.#withDefaultTtl(options), { checks, operations: [given] });
+  /** The client refuses an expectation of a wrong shape. */
+  async #replaceIf(key: string, expectation: Expectation, value: unknown, options: WriteOptions): Promise<CasResult> {
+    const { context } = this.#scope;
+    const format = this.#format;
+    const put = new CheckedPut(format, key, value);
+    const { expected, expectedVersion } = expectation as { expected?: unknown; expectedVersion: Version };
+    const given = expected === undefined ? undefined : new GivenValue(format, key, expected);
+    const keeps = checkExpiry(options, format.expiryAfterRead).type === 'keep';
+    const leftMs = timeLeftOf(context, options);
+    const finding = await new Condition(format, key, given ?? expectedVersion).find(context, options, [put]);
+    const bytes = await put.bytesAfter(finding);
+    const required = given === undefined ? expectation : { ...expectation, expected: finding?.bytes ?? given.bytes };
+    // A protocol without a log has no TTLs.
+    const expiry = keeps && hasLog(context.core.layout ?? (await context.ready(options))) && { keepTtl: true };
+    const sent = this.#writeOptions({ ...options, ...expiry, timeoutMs: leftMs() }, put.given, given?.bytes);
+    return this.#writes.cas(
+      format.fullKey(key),
+      required,
+      bytes,
+      finding?.holds === false ? expectingRejection(sent) : sent,
+    );
+  }
+
+  #writeOptions(options: WriteOptions, given: Uint8Array, expected?: Uint8Array): WriteOptions {
+    return withGivenValues(this.#withDefaultTtl(options), { checks: [expected], operations: [given] });
   }
 
   #withDefaultTtl<Options extends ExpiryOptions>(options: Options): Options {
     const { expiry } = this.#format;
     const isDefault = expiry.type === 'ttl' && checkExpiry(options, expiry) === expiry;
     return isDefault ? { ...options, ttlMs: expiry.ttlMs } : options;
-  }
-
-  /** The client refuses an expectation of any other shape. */
-  #encodeExpectation(key: string, expectation: BucketExpectation<Input>): Expectation {
-    const { expected } = Object(expectation) as { readonly expected?: Input };
-    return expected === undefined
-      ? (expectation as Expectation)
-      : { ...expectation, expected: this.#format.encode(key, expected) };
   }
 
   #withTarget<Options extends Pick<BucketWatchOptions, 'key' | 'prefix'>>(method: string, options: Options) {
@@ -392,12 +402,6 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
       cursor: full(cursor, 'cursor'),
     };
   }
-}
-
-/** Returns `undefined` unless the expectation names a record that exists. */
-function conditionOf(expectation: Expectation): Condition | undefined {
-  const { expected, expectedVersion } = Object(expectation) as { expected?: Uint8Array; expectedVersion?: Version };
-  return expected ?? (expectedVersion === 0 ? undefined : expectedVersion);
 }
 
 function returnedNothing(): KvorumError {

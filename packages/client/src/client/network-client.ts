@@ -298,8 +298,20 @@ export class NetworkClient implements Client {
       this,
       withinCall,
     );
-    const bucket = new ClientBucket<Output, Input>(this.#inner, this.#inner.#scope, this.#updates, name, options);
-    return publicBucket(this.#boundary, bucket);
+    const inner = this.#inner;
+    const open = <Value>(openRaw?: () => IndexedBucket<Input, Input>) =>
+      publicBucket(
+        this.#boundary,
+        new ClientBucket<Value, Input>(
+          inner,
+          inner.#scope,
+          this.#updates,
+          name,
+          options as FormatOptions<Value>,
+          openRaw,
+        ),
+      );
+    return open<Output>(() => open<Input>());
   }
 
   // ---- history ----

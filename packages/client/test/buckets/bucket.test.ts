@@ -171,37 +171,52 @@ it.each<[string, () => unknown]>([
   await expect(outcomeOf(call)).rejects.toMatchObject(refusal('bad-request'));
 });
 
-it.each([
-  '1234567890123456789',
-  '-9007199254740993',
-  '0.1234567890123456789012',
-  '1e400',
-  '1E-400',
-  `1${'0'.repeat(21)}`,
-])('never writes the stored number %s back as another', async (number) => {
-  const stored = `{"name":"a","ids":[1,{"id":${number}}]}`;
-  await client.put(`exact${number}/a`, stored);
-  const indexed = client.bucket(`exact${number}`, { indexes: { name: { unique: true, key: ({ name }) => name } } });
-  await indexed.reindex();
-  const ownJson = { encode: JSON.stringify, decode: (bytes) => JSON.parse(Buffer.from(bytes).toString()) };
-  const others = [{ codec: richJson() }, { codec: ownJson }, { schema: z.object({ name: z.string() }) }];
-  const writes = [
-    ...[indexed, ...others.map((options) => client.bucket(indexed.name, options))].map(
-      (bucket) => () => bucket.update('a', (record) => ({ ...record, seen: true })),
-    ),
-    ...['a', 'copy'].flatMap((key) =>
-      [(view) => view.get('a'), (view) => view.index('name').get('a')].map(
-        (read) => () => client.transaction(async (tx) => tx.in(indexed).put(key, (await read(tx.in(indexed))).value)),
+it.each(['12345678901234567.5', '0.1234567890123456789012', '1e400', '1E-400', `1${'0'.repeat(21)}`])(
+  'never writes the stored number %s back as another',
+  async (number) => {
+    const stored = `{"name":"a","ids":[1,{"id":${number}}]}`;
+    const { version } = await client.put(`exact${number}/a`, stored);
+    const indexed = client.bucket(`exact${number}`, { indexes: { name: { unique: true, key: ({ name }) => name } } });
+    await indexed.reindex();
+    const ownJson = { encode: JSON.stringify, decode: (bytes) => JSON.parse(Buffer.from(bytes).toString()) };
+    const others = [{ codec: richJson() }, { codec: ownJson }, { schema: z.object({ name: z.string() }) }];
+    const writes = [
+      ...[indexed, ...others.map((options) => client.bucket(indexed.name, options))].flatMap((bucket) => [
+        () => bucket.update('a', (record) => ({ ...record, seen: true })),
+        () => bucket.raw.update('a', (record) => record),
+        () => bucket.cas('a', { expectedVersion: version }, { name: 'b' }),
+        () => client.atomic().in(bucket).check('a', { version }).put('a', { name: 'b' }).commit(),
+      ]),
+      ...['a', 'copy'].flatMap((key) =>
+        [(view) => view.get('a'), (view) => view.index('name').get('a')].map(
+          (read) => () => client.transaction(async (tx) => tx.in(indexed).put(key, (await read(tx.in(indexed))).value)),
+        ),
       ),
-    ),
-  ];
-  for (const write of writes) await expect(write()).rejects.toMatchObject(refusal('invalid-value'));
-  expect(await collect(client.scan({ prefix: `${indexed.name}/` }))).toMatchObject([{ text: stored }]);
+    ];
+    for (const write of writes) await expect(write()).rejects.toMatchObject(refusal('invalid-value'));
+    expect(await collect(client.scan({ prefix: `${indexed.name}/` }))).toMatchObject([{ text: stored }]);
 
-  await client.transaction(async (tx) => tx.in(indexed).put('b', { of: (await tx.in(indexed).get('a')).value.name }));
-  const texts = client.bucket(indexed.name, { codec: text() });
-  expect(await texts.update('a', (old) => `${old} `)).toBe(`${stored} `);
-  expect(await indexed.update('a', () => DELETE)).toBeUndefined();
+    await client.transaction(async (tx) => tx.in(indexed).put('b', { of: (await tx.in(indexed).get('a')).value.name }));
+    const texts = client.bucket(indexed.name, { codec: text() });
+    expect(await texts.update('a', (old) => `${old} `)).toBe(`${stored} `);
+    expect(await indexed.update('a', () => DELETE)).toBeUndefined();
+  },
+);
+
+it.each(['1234567890123456789', '-9007199254740993'])('refuses to read the integer %s', async (number) => {
+  const indexes = { name: { unique: true, key: ({ name }) => name } };
+  const posts = client.bucket(`rounded${number}`, { indexes });
+  const stored = `{"name":"a","ids":[${number}]}`;
+  const error = { ...refusal('invalid-value', new RegExp(number)), raw: new TextEncoder().encode(stored) };
+  for (const repair of [() => posts.put('a', { name: 'a' }), () => posts.delete('a')]) {
+    await posts.put('a', { name: 'a' });
+    await client.put(`${posts.name}/a`, stored);
+    for (const bucket of [posts, client.bucket(posts.name, { codec: richJson() })])
+      await expect(bucket.get('a')).rejects.toMatchObject(error);
+    await repair();
+  }
+  await posts.put('b', { name: 'a' });
+  expect(await posts.index('name').get('a')).toMatchObject({ key: 'b' });
 });
 
 it('refuses a reverse scan whose from is above its to, and no other empty range', async () => {

@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { inexactNumbersIn } from '../../src/records/buckets/rounded-numbers.ts';
+import { inexactNumbersIn } from '../../src/records/buckets/codecs.ts';
 import { bytes, json, richJson, text, valueBytes } from '../../src/index.ts';
 
 const roundTrip = (value: unknown): unknown => json().decode(valueBytes(json().encode(value)));
@@ -145,6 +145,17 @@ it.each([
   '{"$types": {"length":"undefined"},"value":[]}',
 ])('richJson() refuses the stored value %s', (source) => {
   expect(() => readRich(source)).toThrow(/does not match/);
+});
+
+it('reads every number that JavaScript has written', () => {
+  const examples = [1e21, 1e20, 2 ** 60, 2 ** 53 + 2, -(2 ** 64), Number.MAX_VALUE, 0.1 + 0.2].map((each) => [each]);
+  const numbers = fc.oneof(fc.double({ noNaN: true, noDefaultInfinity: true }), fc.bigInt(0n, 10n ** 22n).map(Number));
+  const property = fc.property(numbers, (number) => {
+    const value = { numbers: [number + 0], id: 'x 1234567890123456789' };
+    expect(roundTrip(value)).toEqual(value);
+    expect(readRich(richJson().encode({ ...value, at: 2n ** 64n }))).toMatchObject(value);
+  });
+  fc.assert(property, { seed: 1, numRuns: 300, examples });
 });
 
 it('counts a stored number as inexact only if JavaScript changes its value', () => {

@@ -76,8 +76,8 @@ it('follows array elements, and gives a new element nothing of an old one', asyn
   for (const [change, items] of [
     [(old) => old.reverse(), [b, a]],
     [(old) => structuredClone(old).slice(1), [b]],
-    [(old) => old.map((item) => ({ ...item, count: 2 })), [a, b].map((item) => ({ ...item, count: 2 }))],
-    [(old) => [c, Object.assign(old[1], { sku: 'd' })], [c, { ...b, sku: 'd' }]],
+    [(old) => old.map((item) => Object.assign(item, { count: 2 })), [a, b].map((item) => ({ ...item, count: 2 }))],
+    [(old) => [c, old[0], Object.assign(old[1], { sku: 'd' })], [c, a, { ...b, sku: 'd' }]],
   ]) {
     const { bucket, raw } = await recordOf({ schema }, { items: [a, b] });
     await bucket.update('k', (cart) => ({ items: change(cart.items) }));
@@ -86,10 +86,10 @@ it('follows array elements, and gives a new element nothing of an old one', asyn
   const sorted = schema.transform(({ items }) => ({ items: items.toReversed() }));
   const { bucket, raw } = await recordOf({ schema: sorted }, { items: [a, b] });
   await bucket.update('k', (cart) => cart);
-  expect(await raw()).toEqual({ items: [b, a] });
+  expect(await raw()).toEqual({ items: [a, b] });
 });
 
-it('pairs a changed copy by its id, or else by the order and a description of its own', async () => {
+it('pairs a changed copy by its id, and refuses one that may have lost properties', async () => {
   const Line = z.object({ id: z.number(), unit: z.string(), amount: z.number(), at: z.object({ x: z.number() }) });
   const schema = z.array(Line.partial());
   const double = (line) => ({ ...line, amount: 2 * line.amount });
@@ -98,18 +98,18 @@ it('pairs a changed copy by its id, or else by the order and a description of it
   const points = [{ at: { x: 1 } }, { at: { x: 2 } }];
   for (const [lines, change, notes] of [
     [withIds, (old) => old.map((line) => ({ ...line, unit: 'g' })).reverse(), [1, 0]],
-    [inUnits('kg', 'm'), (old) => [...old.map(double), { unit: 's' }], [0, 1, undefined]],
-    [inUnits('kg', 'm'), (old) => old.slice(1).map(double), [1]],
-    [inUnits('kg', 'm'), (old) => [old[1], { unit: 'kg', amount: 5 }], [1, undefined]],
-    [inUnits('kg', 'kg'), (old) => [old[0], { unit: 'kg', amount: 5 }], [0, undefined]],
-    [inUnits('kg', 'kg'), (old) => old.map(double).reverse(), [undefined, undefined]],
+    [withIds, (old) => [...old.map(double), { id: 2 }], [0, 1, undefined]],
+    [withIds, (old) => [old[0], { id: 2 }], 'refused'],
+    [inUnits('kg', 'm'), (old) => old.map(double), 'refused'],
+    [inUnits('kg', 'm'), (old) => [old[1], { unit: 'kg', amount: 5 }], 'refused'],
     [points, (old) => structuredClone(old).reverse(), [1, 0]],
     [points.map((point) => ({ ...point, unit: 'm' })), (old) => structuredClone(old).reverse(), [1, 0]],
   ]) {
     const stored = lines.map((line, note) => ({ ...line, note }));
     const { bucket, raw } = await recordOf({ schema }, stored);
-    await bucket.update('k', change);
-    expect((await raw()).map(({ note }) => note)).toEqual(notes);
+    const updating = bucket.update('k', change).then(async () => (await raw()).map(({ note }) => note));
+    if (notes === 'refused') await expect(updating).rejects.toMatchObject(refusal('invalid-value', /give them ids/));
+    else expect(await updating).toEqual(notes);
   }
 });
 
@@ -206,6 +206,30 @@ it('stores a default date as the number that the schema makes it from', async ()
   expect(await raw()).toEqual({ at: expect.any(Number) });
 });
 
+it('stores a default that replaces null', async () => {
+  const id = z
+    .string()
+    .nullish()
+    .transform((given) => given ?? randomUUID());
+  const schema = z.object({ id, ids: z.array(id), size: z.number().catch(0) });
+  const older = { id: null, ids: ['a', null], size: null };
+  const { bucket, raw } = await recordOf({ schema }, older);
+  let read;
+  await bucket.update('k', (record) => (read = record));
+  expect(await raw()).toEqual({ ...read, size: null });
+  await bucket.put('k', { ...older, size: 1 });
+  expect(await raw()).toEqual((await bucket.get('k')).value);
+  expect(await bucket.cas('k', { expected: { ...older, size: 1 } }, read)).toMatchObject({ applied: true });
+});
+
+it('stores the defaults of elements that a transform sorts', async () => {
+  const Tag = z.object({ name: z.string(), id: z.string().default(randomUUID) });
+  const schema = z.array(Tag).transform((tags) => tags.toSorted((a, b) => a.name.localeCompare(b.name)));
+  const { bucket, raw } = await recordOf({ schema });
+  await bucket.put('k', [{ name: 'b', id: 'own' }, { name: 'a' }]);
+  expect(await raw()).toEqual((await bucket.get('k')).value.toReversed());
+});
+
 it('recognizes the repeat of a write whose defaults are random', async () => {
   const compared = (bucket, options) => bucket.cas('k', { expected: account }, { ...account, name: 'Ben' }, options);
   const checked = (bucket, options) =>
@@ -281,12 +305,18 @@ it('leaves a record as the same edits would without the schema', async () => {
     fc.record({ steps: fc.array(fc.nat(3)), kind: fc.constantFrom('remove', 'move', 'add'), amount: fc.nat(2) }),
   );
   const validate = (value) => ({ value: strip(structuredClone(value)) });
+  const refused = [];
   const property = fc.asyncProperty(record, edits, fc.boolean(), async (stored, changes, isAsync) => {
     const standard = { version: 1, vendor: 'test', validate: isAsync ? async (value) => validate(value) : validate };
     const { bucket, raw } = await recordOf({ schema: { '~standard': standard } }, stored);
     const apply = (value) => (changes.forEach((change) => edit(value, change)), value);
-    await bucket.update('k', apply);
-    expect(await raw()).toEqual(apply(structuredClone(stored)));
+    const error = await bucket.update('k', apply).then(
+      () => undefined,
+      (cause) => cause,
+    );
+    if (error !== undefined) refused.push(error.message);
+    expect(await raw()).toEqual(error === undefined ? apply(structuredClone(stored)) : stored);
   });
   await fc.assert(property, { seed: 1, numRuns: 100 });
+  expect(refused).toEqual(refused.slice(0, 5).map(() => expect.stringContaining('edited copy')));
 });

@@ -31,6 +31,14 @@ export async function bucketsInferTheirTypes(client: Client): Promise<void> {
   await users.update('a', (user): void => void user);
   // @ts-expect-error A write takes the schema's input, not its output.
   await users.put('a', { name: 'Ada', born: new Date() });
+  await users.update('a', (user) => user && { ...user, name: 'Ben' });
+  await users.cas('a', { expectedVersion: 1 }, { name: 'Ada', born: new Date() });
+  await client.transaction((tx) => tx.in(users).put('a', { name: 'Ada', born: new Date() }));
+  typeOf((await users.raw.get('a'))?.value).is<z.input<typeof User> | undefined>(true);
+  // @ts-expect-error The stored form is the schema's input.
+  await users.raw.update('a', () => ({ name: 'Ada', born: new Date() }));
+  const any: Bucket<unknown> = users;
+  await any.count();
   // @ts-expect-error The name is missing.
   client.atomic().in(users).put('a', { born: '' });
 }
@@ -44,6 +52,7 @@ export async function indexesInferTheirTypes(client: Client): Promise<void> {
   const plain: Bucket<z.output<typeof schema>, z.input<typeof schema>> = users;
   await plain.create('ada', { born: '1815-12-10' });
   typeOf((await users.index('email').get('a'))?.value).is<z.output<typeof schema> | undefined>(true);
+  typeOf((await users.raw.index('email').get('a'))?.value).is<z.input<typeof schema> | undefined>(true);
   await users.index('born').getAll([new Date(), 'a']);
   users.index('born').scan({ prefix: [new Date()], to: [new Date(), 'b'] });
   await client.transaction((tx) => tx.in(users).index('email').get('a'));

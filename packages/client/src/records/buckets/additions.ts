@@ -4,8 +4,10 @@
  * Standard Schema does not describe a schema's fields, so each addition is tried: the value is encoded, decoded and
  * validated with it. The functions are generators, so that a synchronous schema keeps a write synchronous.
  */
-import type { Container, Path } from './value-walk.ts';
-import { differences, memberOf, pathText } from './value-walk.ts';
+import type { InvalidValueError } from './invalid-value-error.ts';
+import type { SchemaIssue } from './standard-schema.ts';
+import type { Path } from './value-walk.ts';
+import { differences, groupBy, pathText, setAt } from './value-walk.ts';
 
 /** A property to set in a value. */
 export interface Addition {
@@ -18,6 +20,9 @@ export interface Addition {
 
 /** A bucket's codec and schema, applied to the values of one key. Each method throws for an invalid value. */
 export interface ValueForms {
+  /** The fields with a default that the schema is known to read from its input. All keys of the bucket share it. */
+  readonly inputFields: Set<string>;
+  refusal(issue: SchemaIssue): InvalidValueError;
   encode(value: unknown): Uint8Array;
   /** Returns a new copy at each call. */
   decode(bytes: Uint8Array): unknown;
@@ -51,13 +56,7 @@ export function* outputOf(forms: ValueForms, bytes: Uint8Array): Validating<unkn
 
 /** Groups the additions that belong to one field of the schema, such as those in all elements of an array. */
 export function byField(additions: readonly Addition[]): Addition[][] {
-  const fields = new Map<string, Addition[]>();
-  for (const addition of additions) {
-    const field = fieldOf(addition);
-    if (!fields.has(field)) fields.set(field, []);
-    fields.get(field)?.push(addition);
-  }
-  return [...fields.values()];
+  return [...groupBy(additions, fieldOf).values()];
 }
 
 export function fieldOf({ parent, name }: Addition): string {
@@ -87,12 +86,10 @@ export function* withHarmless(
 
 /** Returns the decoded value with the additions. */
 export function decodeWith(forms: ValueForms, bytes: Uint8Array, additions: readonly Addition[]): unknown {
-  const root = forms.decode(bytes);
-  for (const { parent, name, value } of additions) {
-    const container = parent.reduce((outer, step) => memberOf(outer as Container, step), root);
-    Object.defineProperty(container, name, { value, enumerable: true, writable: true, configurable: true });
-  }
-  return root;
+  return additions.reduce(
+    (root, { parent, name, value }) => setAt(root, [...parent, name], value),
+    forms.decode(bytes),
+  );
 }
 
 /** Returns `accepted` with the additions, unless the codec or the schema refuses them, or the output changes. */

@@ -1,14 +1,14 @@
 /**
  * How a bucket maps its keys and values to stored ones: the prefix, the codec, the schema and the default TTL.
  *
- * Invariant: a value is stored as the schema's input, so that a schema with transforms accepts what it reads back. What
- * a write adds to the input, the defaults and the stripped properties, leaves the schema's output as it is.
+ * Invariant: a value is stored as the schema's input, so that a schema with transforms accepts what it reads back. The
+ * defaults that a write adds to the input leave the schema's output as it is.
  */
 import type { Expiry, Versioned } from '@kvorum/common';
-import { NO_EXPIRY } from '@kvorum/common';
+import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
 import { badArgument, keyBytes, valueBytes } from '../../calls/options/arguments.ts';
 import { checkExpiry } from '../../keys/writes/write-options.ts';
-import type { Addition, Validating, ValueForms } from './additions.ts';
+import type { Validating, ValueForms } from './additions.ts';
 import { outputOf, runValidating } from './additions.ts';
 import type { Bucket, BucketEntry, BucketOptions } from './buckets.ts';
 import type { Codec } from './codecs.ts';
@@ -16,9 +16,10 @@ import { json } from './codecs.ts';
 import { InvalidValueError } from './invalid-value-error.ts';
 import { filledIn, mayHaveFilledIn, withDefaults } from './schema-defaults.ts';
 import type { SchemaIssue, SchemaResult, StandardSchema } from './standard-schema.ts';
-import type { StrippedProperties } from './stripped-properties.ts';
-import { withStripped } from './stripped-properties.ts';
+import type { ValueCopy } from './value-copy.ts';
 import { sampleDefaults } from './varying-defaults.ts';
+import type { Original, Written } from './write-back.ts';
+import { writeBack } from './write-back.ts';
 import type { KeyScope } from '../../calls/options/key-scope.ts';
 import { isLink, LARGE_REDIS_VALUE, storedValueOf } from '../../calls/boundary/large-redis-values.ts';
 
@@ -40,13 +41,18 @@ export class BucketFormat<Output> {
   readonly prefix: string;
   /** The expiry of a write whose options specify none. */
   readonly expiry: Expiry;
+  /** The same for a write of a record that the application has read. */
+  readonly expiryAfterRead: Expiry;
+  /** Whether reads return the schema's output. Those of `bucket.raw` skip the schema. */
+  readonly readsOutput: boolean;
+  /** This format, with reads that apply the schema if there is one. */
+  readonly validating: BucketFormat<Output>;
   readonly onInvalid: BucketOptions['onInvalid'];
   readonly #codec: Codec<unknown>;
   readonly #schema: StandardSchema<unknown, Output> | undefined;
-  /** The fields with a default that the schema is known to read from its input. */
   readonly #inputFields = new Set<string>();
 
-  constructor(name: string, options: FormatOptions<Output>, scope: KeyScope) {
+  constructor(name: string, options: FormatOptions<Output>, scope: KeyScope, isRaw = false) {
     const { codec = json(), schema, onInvalid, ttlMs } = options;
     if (typeof name !== 'string' || name === '' || name.endsWith('/'))
       throw badArgument('the name of a bucket must be a non-empty string that does not end with "/"', name);
@@ -63,6 +69,9 @@ export class BucketFormat<Output> {
     this.prefix = `${scope.prefix}${name}/`;
     keyBytes(this.prefix, "the bucket's prefix");
     this.expiry = checkExpiry({ ttlMs }, NO_EXPIRY);
+    this.expiryAfterRead = ttlMs === undefined ? KEEP_EXPIRY : this.expiry;
+    this.readsOutput = schema !== undefined && !isRaw;
+    this.validating = isRaw ? new BucketFormat(name, options, scope) : this;
     this.onInvalid = onInvalid;
     this.#codec = codec;
     this.#schema = schema;
@@ -88,42 +97,36 @@ export class BucketFormat<Output> {
     return this.onInvalid === 'skip' || typeof this.onInvalid === 'function';
   }
 
-  get hasSchema(): boolean {
-    return this.#schema !== undefined;
-  }
-
-  /**
-   * Validates and encodes a value at once, so that the caller may change it afterwards. `stripped` belongs to the
-   * record that the value replaces.
-   */
-  prepare(key: string, value: unknown, stripped?: StrippedProperties): Prepared {
+  /** Validates and encodes a value that replaces the whole record. The caller may change the value afterwards. */
+  prepare(key: string, value: unknown): Prepared {
     this.fullKey(key);
     const checked = this.#validate(key, value);
     if (checked instanceof Promise) checked.catch(() => undefined);
     const given = this.encode(key, value);
-    const missing = stripped?.missingFrom(value) ?? [];
-    const mayLackDefaults = checked instanceof Promise || mayHaveFilledIn(value, checked.value);
-    if (!this.hasSchema || (!mayLackDefaults && missing.length === 0)) return { given, stored: given };
-    const stored = runValidating(this.#complete(key, value, given, checked, missing));
+    if (!(checked instanceof Promise) && !mayHaveFilledIn(value, checked.value)) return { given, stored: given };
+    const stored = runValidating(this.#complete(key, value, given, checked));
     if (stored instanceof Promise) stored.catch(() => undefined);
     return { given, stored };
   }
 
   /** Like `prepare`, but validates the value as a reader will see it, and also returns what that reader gets. */
-  async prepareAsRead(
-    key: string,
-    value: unknown,
-    stripped: StrippedProperties | undefined,
-  ): Promise<{ stored: Uint8Array; output: Output }> {
+  async prepareAsRead(key: string, value: unknown): Promise<Written> {
     const given = this.encode(key, value);
-    const missing = stripped?.missingFrom(value) ?? [];
-    const checked = this.decode(key, given);
-    const stored = this.hasSchema ? await runValidating(this.#complete(key, value, given, checked, missing)) : given;
-    return { stored, output: (await (stored === given ? checked : this.decode(key, stored))).value };
+    const checked = this.validating.decode(key, given);
+    const bytes = this.#schema === undefined ? given : await runValidating(this.#complete(key, value, given, checked));
+    const isKnown = bytes === given && this.validating === this;
+    return { bytes, output: (await (isKnown ? checked : this.decode(key, bytes))).value };
+  }
+
+  /** Merges the changes of `returned` into a record. Returns a promise only if a validation does. */
+  writeBack(key: string, original: Original, returned: ValueCopy): Written | Promise<Written> {
+    return runValidating(writeBack(this.formsOf(key), original, returned));
   }
 
   formsOf(key: string): ValueForms {
     return {
+      inputFields: this.#inputFields,
+      refusal: (issue) => this.#invalid(key, [issue]),
       encode: (value) => this.encode(key, value),
       decode: (bytes) => this.#guarded(key, undefined, () => this.#codec.decode(new Uint8Array(bytes))),
       validate: (value) => this.#validate(key, value),
@@ -135,14 +138,10 @@ export class BucketFormat<Output> {
     return valueBytes(encoded, 'the encoded value');
   }
 
-  /** Returns the bytes that the codec makes of a stored value that it has decoded. */
-  reencode(key: string, stored: Versioned): Uint8Array {
-    return this.encode(key, this.#codec.decode(new Uint8Array(stored.value)));
-  }
-
   /** `stored` is undefined for bytes that are about to be written. */
   async decode(key: string, bytes: Uint8Array, stored?: Versioned): Promise<{ value: Output }> {
     const decoded = this.#guarded(key, stored, () => this.#codec.decode(bytes));
+    if (!this.readsOutput) return { value: decoded as Output };
     const checked = this.#validate(key, decoded, stored);
     const schema = this.#schema;
     if (schema === undefined || stored === undefined) return checked;
@@ -178,13 +177,12 @@ export class BucketFormat<Output> {
     this.report(error);
   }
 
-  /** Adds the defaults and the `missing` properties to `given`, which encodes `value`. */
+  /** Adds the defaults to `given`, which encodes `value`. */
   *#complete(
     key: string,
     value: unknown,
     given: Uint8Array,
     checked: { value: Output } | Promise<{ value: Output }>,
-    missing: readonly Addition[],
   ): Validating<Uint8Array> {
     const forms = this.formsOf(key);
     let output: unknown = (yield checked).value;
@@ -194,8 +192,7 @@ export class BucketFormat<Output> {
       output = yield* outputOf(forms, given);
       filled = filledIn(forms.decode(given), output);
     }
-    const bytes = yield* withDefaults(forms, { bytes: given, output, filled }, this.#inputFields);
-    return yield* withStripped(forms, bytes, missing);
+    return filled.length === 0 ? given : yield* withDefaults(forms, { bytes: given, output, filled });
   }
 
   #validate(key: string, value: unknown, stored?: Versioned): { value: Output } | Promise<{ value: Output }> {
@@ -225,7 +222,8 @@ export class BucketFormat<Output> {
   }
 
   #invalid(key: string, issues: readonly SchemaIssue[], stored?: Versioned, cause?: unknown): InvalidValueError {
-    const remedy = stored && 'replace the record with put(), or delete it';
+    const edit = cause === undefined ? 'correct it with raw.update(), ' : '';
+    const remedy = stored && `${edit}replace the record with put(), or delete it`;
     return new InvalidValueError(this.name, key, issues, stored, cause, remedy);
   }
 }

@@ -34,7 +34,7 @@ import type { StandardSchema } from './standard-schema.ts';
 export interface BucketOptions<Value = unknown> {
   /** Converts between values and stored bytes. Default: `json()`. */
   readonly codec?: Codec<Value> | undefined;
-  /** The TTL of each write that gives none of `ttlMs`, `keepTtl` and `lease`. Default: none. */
+  /** The TTL of each write that gives none of `ttlMs`, `keepTtl` and `lease`, also of an update. Default: none. */
   readonly ttlMs?: number | undefined;
   /**
    * What `scan` does with an invalid stored value: `throw` (default) ends the scan, `skip` omits the key, and a
@@ -117,7 +117,7 @@ export interface RecordPage<Value> {
 }
 
 /**
- * The condition of a bucket's `cas`. With a schema, `expected` is compared by the schema's output. Without one, it is
+ * The condition of a bucket's `cas`. With a schema, `expected` may be its input or its output. Without one, it is
  * encoded and compared byte by byte, so the order of JSON properties matters. `undefined` and version 0 require an
  * absent key.
  */
@@ -224,10 +224,25 @@ export interface BucketMirror<Value> extends AsyncDisposable {
  * The keys under `NAME/`, with typed values. Reads return `Output` and writes take `Input`; they differ only if the
  * schema transforms values. Methods behave like those of {@link Client}, take keys without the prefix, and reject with
  * an {@link InvalidValueError} for a value that fails the codec or schema.
+ *
+ * A write of a record that you have read changes only what you changed: everything else, including the TTL, stays as
+ * stored. Such a write also takes `Output`. If the change cannot be stored faithfully, the write rejects with an
+ * {@link InvalidValueError}, and {@link Bucket.raw} can edit the stored form.
  */
 export interface Bucket<Output = unknown, Input = Output> {
   /** The name given to `client.bucket`, which is the keys' prefix without the final slash. */
   readonly name: string;
+  /**
+   * The same bucket, with reads that skip the schema and so return the stored form. Its writes are validated and
+   * indexed, and replace the whole value. Use it to change a transformed field, drop an unknown one, or repair an
+   * invalid record, which need not have the type `Input`.
+   *
+   * @example
+   * ```ts
+   * await shows.raw.update('gig', (show) => show && { ...show, price: 6 });
+   * ```
+   */
+  readonly raw: Bucket<Input, Input>;
   /**
    * Reads a key and decodes its value.
    *
@@ -258,35 +273,33 @@ export interface Bucket<Output = unknown, Input = Output> {
    */
   create(key: string, value: Input, options?: WriteOptions): Promise<PutResult>;
   /**
-   * Compare-and-swap: atomically writes `next` if the key matches `expectation`. A mismatch is not an error. The
-   * bucket's TTL applies as in {@link Bucket.put}.
-   *
-   * With a schema, the call first reads the record, and keeps the stored properties that the schema strips. Without
-   * one, `expected` is compared by its encoded bytes, in which the order of properties matters.
+   * Compare-and-swap: atomically writes `next` if the key matches `expectation`. A mismatch is not an error. Unless
+   * the key is expected to be absent, the call changes the record like {@link Bucket.update}, and may first read it.
+   * Without a schema, `expected` is compared by its encoded bytes, in which the order of properties matters.
    *
    * @returns `applied: true` with the new version, or `applied: false` with the key's current value and version.
-   * @throws An {@link InvalidValueError} if `expected` cannot be encoded, or if `next` or the value found by a mismatch
-   *   fails the codec or schema; the errors of {@link Client.cas}.
+   * @throws An {@link InvalidValueError} if `next` cannot be stored, if `expected` cannot be compared, or if the value
+   *   found by a mismatch fails the codec or schema; the errors of {@link Client.cas}.
    */
   cas(
     key: string,
-    expectation: BucketExpectation<Input>,
-    next: Input,
+    expectation: BucketExpectation<Input | Output>,
+    next: Input | Output,
     options?: WriteOptions,
   ): Promise<BucketCasResult<Output>>;
   /**
    * Replaces a value by a function of it, in a transaction; `change` runs again after a conflict. The key keeps its
    * TTL or lease, unless the options or the bucket set one; with `keepTtl`, that TTL applies only to a new key. A
-   * client runs its updates of one key in call order. Stored properties that the schema strips are kept.
+   * client runs its updates of one key in call order. Every field that `change` leaves alone keeps its stored form.
    *
    * @param change - Returns the new value, or {@link DELETE} to delete the key. For an absent key it receives
    *   `undefined`, and may return `undefined` to leave the key absent.
    * @returns The new value, as a read would return it; `undefined` if the key is now absent.
    * @throws `bad-request` if `change` returns `undefined` for a key that exists; an {@link InvalidValueError} if the
-   *   current or the new value fails the codec or schema, or if the codec would round a number in the current value;
+   *   current or the new value fails the codec or schema, or if the change cannot be stored faithfully;
    *   `conflict` after the last attempt; or what `change` threw. Nothing was written in these cases.
    */
-  update<Next extends Input | Deletion | undefined>(
+  update<Next extends Input | Output | Deletion | undefined>(
     key: string,
     change: (current: Output | undefined) => Next | Promise<Next>,
     options?: UpdateOptions,

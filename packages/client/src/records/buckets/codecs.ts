@@ -1,10 +1,13 @@
 /**
- * The built-in codecs of buckets. Each one refuses a value that it could not read back unchanged.
+ * The built-in codecs of buckets. Each one refuses a value that it could not read back unchanged. This file also finds
+ * the numbers in stored JSON that JavaScript rounds, such as a 64-bit id that another program has written.
  */
 import { types } from 'node:util';
 import { KvorumError } from '@kvorum/common';
 import { describe } from '../../calls/options/arguments.ts';
+import { textDecoder } from '../../calls/boundary/results.ts';
 import type { Bytes } from '../../calls/key-value.ts';
+import { hasClass, isObject } from './value-walk.ts';
 
 /** Converts between values and stored bytes. An exception of either method becomes an `invalid-value` error. */
 export interface Codec<Value> {
@@ -27,7 +30,8 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /**
  * Returns the default codec, which stores values as JSON text. It refuses everything but `null`, booleans, finite
  * numbers, strings, arrays and plain objects: for instance `undefined`, `NaN`, a `Date`, a bigint or a cycle. `-0` is
- * stored as `0`. Reading a value that needs {@link richJson} fails.
+ * stored as `0`. Reading fails for a value that needs {@link richJson}, and for one with an integer that JavaScript
+ * would round, such as another program's 64-bit id.
  */
 export function json<Value = unknown>(): Codec<Value> {
   return {
@@ -39,7 +43,7 @@ export function json<Value = unknown>(): Codec<Value> {
       const source = utf8.decode(stored);
       if (source.startsWith(ENVELOPE_START))
         throw refusal('the value holds a date, a bigint or undefined; give the bucket the codec richJson()');
-      return JSON.parse(source) as Value;
+      return refuseRoundedIntegers(source, JSON.parse(source)) as Value;
     },
   };
 }
@@ -81,9 +85,9 @@ export function richJson<Value = unknown>(): Codec<Value> {
     },
     decode(stored) {
       const source = utf8.decode(stored);
-      if (!source.startsWith(ENVELOPE_START)) return JSON.parse(source) as Value;
+      if (!source.startsWith(ENVELOPE_START)) return refuseRoundedIntegers(source, JSON.parse(source)) as Value;
       const { $types, value } = JSON.parse(source) as { $types: unknown; value: unknown };
-      return revive(value, $types) as Value;
+      return refuseRoundedIntegers(source, revive(value, $types)) as Value;
     },
   };
 }
@@ -170,18 +174,13 @@ function typesIn(value: unknown, typeOf: typeof richTypeOf, path: string[], ance
   return members && Object.fromEntries(members);
 }
 
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null;
-}
-
 function isMember(value: object, key: PropertyKey): boolean {
   return Object.prototype.propertyIsEnumerable.call(value, key);
 }
 
 /** What JSON would lose of the object itself, apart from its members. */
 function flawOf(value: object, keys: readonly string[]): string | undefined {
-  // Prototypes are counted, not compared, so that objects of another realm pass.
-  if (prototypeCount(value) > (Array.isArray(value) ? 2 : 1)) return describe(value);
+  if (hasClass(value)) return describe(value);
   if ('toJSON' in value && typeof value.toJSON === 'function') return 'an object with a toJSON method';
   if (Object.getOwnPropertySymbols(value).some((symbol) => isMember(value, symbol)))
     return 'an object with a symbol key';
@@ -190,15 +189,81 @@ function flawOf(value: object, keys: readonly string[]): string | undefined {
   return isDense ? undefined : 'an array with holes or named properties';
 }
 
-function prototypeCount(value: object): number {
-  const prototype = Object.getPrototypeOf(value) as object | null;
-  return prototype === null ? 0 : 1 + prototypeCount(prototype);
-}
-
 function notJson(what: string, path: readonly string[], value: unknown): KvorumError {
   const place = path.length === 0 ? '' : ` at ${path.join('.')}`;
   const codec = richTypeOf(value) === undefined ? 'another codec' : 'the codec richJson()';
   return refusal(`JSON cannot represent ${what}${place}; convert or omit it, or use ${codec}`);
+}
+
+/** A double holds every number that has at most 15 digits and an exponent of at most two digits. */
+const MAY_BE_INEXACT = /[\d.]{16}|\d[eE][+-]?\d{3}/;
+const LONG_INTEGER = /(?<![\d."])\d{16}/;
+const INTEGER = /^-?\d+$/;
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+const SHOWN_LENGTH_MAX = 40;
+
+/** The refusal to decode JSON with an integer that JavaScript rounds. */
+export class RoundedIntegerError extends KvorumError {
+  /** The value with the integer rounded. It still tells where the record belongs in an index. */
+  readonly approximation: unknown;
+
+  constructor(literal: string, approximation: unknown) {
+    super('invalid-value', `${roundingOf(literal)}; store the number as a string, or use a codec that keeps it`);
+    this.approximation = approximation;
+  }
+}
+
+/** Returns `value`, which was parsed from `source`. Every number that `JSON.stringify` has written passes. */
+function refuseRoundedIntegers(source: string, value: unknown): unknown {
+  if (!LONG_INTEGER.test(source)) return value;
+  const rounded = literalsIn(source).find((literal) => INTEGER.test(literal) && !keepsValue(literal));
+  if (rounded !== undefined) throw new RoundedIntegerError(rounded, value);
+  return value;
+}
+
+/** Returns the numbers of a JSON text that `JSON.parse` and `JSON.stringify` would change; none for any other bytes. */
+export function inexactNumbersIn(stored: Uint8Array): string[] {
+  if (!MAY_BE_INEXACT.test(textDecoder.decode(stored))) return [];
+  // An integer must keep its text, because other languages read 1e+21 as a float.
+  const isExact = (literal: string) =>
+    INTEGER.test(literal) ? String(Number(literal)) === literal : keepsValue(literal);
+  return numbersIn(stored).filter((literal) => MAY_BE_INEXACT.test(literal) && !isExact(literal));
+}
+
+/** Returns the numbers of a JSON text as they are written; none for any other bytes. */
+export function numbersIn(stored: Uint8Array): string[] {
+  const source = textDecoder.decode(stored);
+  try {
+    JSON.parse(source);
+  } catch {
+    return [];
+  }
+  return literalsIn(source);
+}
+
+export function roundingOf(literal: string): string {
+  const shown = literal.length > SHOWN_LENGTH_MAX ? `${literal.slice(0, SHOWN_LENGTH_MAX)}...` : literal;
+  return `JavaScript would write its number ${shown} back as ${Number(literal)}`;
+}
+
+function literalsIn(source: string): string[] {
+  return (source.match(STRING_OR_NUMBER) ?? []).filter((token) => !token.startsWith('"'));
+}
+
+function keepsValue(literal: string): boolean {
+  const number = Number(literal);
+  return Number.isFinite(number) && normalized(String(number)) === normalized(literal);
+}
+
+/** Returns the same text for all spellings of a magnitude, such as 1.50 and 15e-1. */
+function normalized(literal: string): string {
+  const [mantissa = '', exponent = '0'] = literal.replace(/^-/, '').split(/e/i);
+  const [whole = '', fraction = ''] = mantissa.split('.');
+  const digits = whole + fraction;
+  const first = digits.search(/[1-9]/);
+  if (first === -1) return '0';
+  const last = digits.search(/[1-9]0*$/);
+  return `0.${digits.slice(first, last + 1)}e${Number(exponent) + whole.length - first}`;
 }
 
 function refusal(message: string): KvorumError {

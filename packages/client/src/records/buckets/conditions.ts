@@ -1,34 +1,27 @@
 /**
- * Reads the record that a `cas` or a check names, in a bucket with a schema. Stateless.
+ * The condition of a `cas` or of a check in `atomic()`, and the put that depends on it.
  *
- * The cluster compares bytes, but the stored bytes may hold defaults and stripped properties that the caller's expected
- * value lacks. The client therefore compares the values itself, and then requires the bytes or the version that it has
- * read. That requirement also makes it safe to put the record's stripped properties back.
+ * The client reads the record that the condition names, and merges the put into it. The cluster then requires the
+ * version or the bytes that the client has read. The cluster compares only bytes, so with a schema, the client compares
+ * an expected value itself.
+ *
+ * State: the values as the caller gave them.
  */
+import { randomBytes } from 'node:crypto';
 import type { Version, Versioned } from '@kvorum/common';
-import { equalBytes } from '@kvorum/common';
-import { isLink } from '../../calls/boundary/large-redis-values.ts';
+import { encodeUtf8, equalBytes } from '@kvorum/common';
 import { storedResult } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { ValueForms } from './additions.ts';
 import { outputOf, runValidating } from './additions.ts';
-import type { BucketFormat } from './bucket-format.ts';
-import { RoundedReads } from './rounded-numbers.ts';
+import type { BucketFormat, Prepared } from './bucket-format.ts';
+import { InvalidValueError } from './invalid-value-error.ts';
+import { RecordRead } from './record-read.ts';
 import { varyingPaths } from './schema-defaults.ts';
-import { StrippedProperties, withStripped } from './stripped-properties.ts';
+import { ValueCopy } from './value-copy.ts';
 import { differences } from './value-walk.ts';
-
-/** The record's expected version, or its expected value as the caller gave it. */
-export type Condition = Version | Uint8Array;
-
-/** A record that meets a condition. */
-export interface Match {
-  readonly bytes: Uint8Array;
-  /** Returns the record's next value with the properties that the schema has stripped from this one. */
-  keepStripped(next: Uint8Array): Promise<Uint8Array>;
-}
 
 /** Returns a function that gives the time that is left of a call with several requests. */
 export function timeLeftOf(context: ClientContext, options: CallOptions): () => number {
@@ -36,55 +29,127 @@ export function timeLeftOf(context: ClientContext, options: CallOptions): () => 
   return () => Math.max(1, deadlineMs - context.clock.monotonicMs());
 }
 
-export function readRecord(
-  context: ClientContext,
-  fullKey: string,
-  { signal, timeoutMs }: CallOptions,
-): Promise<Versioned | undefined> {
-  const options = { signal, timeoutMs, level: 'linearizable' } as const;
-  return context.call(() => ({ type: 'get', key: keyBytes(fullKey) }), options, storedResult);
-}
+/** A value as the caller gave it. With a schema it may be output, which the codec need not be able to encode. */
+export class GivenValue {
+  /** The encoded value, or else a description. A repeat of a write is recognized by it. */
+  readonly bytes: Uint8Array;
+  /** Undefined unless the bucket's reads apply a schema. */
+  readonly copy: ValueCopy | undefined;
+  /** Why the codec has refused the value. */
+  readonly error: Error | undefined;
 
-/** Returns `undefined` if the record fails the condition, or a value is invalid. The cluster then decides. */
-export async function matchOf(
-  format: BucketFormat<unknown>,
-  key: string,
-  condition: Condition,
-  record: Versioned | undefined,
-): Promise<Match | undefined> {
-  if (record === undefined || isLink(record.value)) return undefined;
-  const forms = format.formsOf(key);
-  const bytes = record.value;
-  const stripped = new StrippedProperties();
-  try {
-    const holds =
-      condition instanceof Uint8Array ? await isSame(forms, condition, bytes) : condition === record.version;
-    if (!holds) return undefined;
-    stripped.note(forms.decode(bytes), await runValidating(outputOf(forms, bytes)));
-  } catch {
-    return undefined;
+  constructor(format: BucketFormat<unknown>, key: string, value: unknown) {
+    this.copy = format.readsOutput ? new ValueCopy(value) : undefined;
+    try {
+      this.bytes = format.encode(key, value);
+    } catch (error) {
+      if (this.copy === undefined || !(error instanceof InvalidValueError)) throw error;
+      this.bytes = encodeUtf8(this.copy.describe());
+      this.error = error;
+    }
   }
-  const keepStripped = async (next: Uint8Array): Promise<Uint8Array> => {
-    const kept = await runValidating(withStripped(forms, next, stripped.missingFrom(forms.decode(next))));
-    if (kept === next) return next;
-    const rounded = new RoundedReads();
-    rounded.note(format, key, record);
-    rounded.checkWrite(format.fullKey(key), kept);
-    return kept;
-  };
-  return { bytes, keepStripped };
 }
 
-/** Whether two encoded values have the same output, apart from defaults that differ at each read. */
-async function isSame(forms: ValueForms, expected: Uint8Array, stored: Uint8Array): Promise<boolean> {
-  if (equalBytes(expected, stored)) return true;
-  const output = await runValidating(outputOf(forms, stored));
-  // The output may hide a value that the caller has stated, so that value must be the stored one or the one read.
-  const given = forms.decode(expected);
-  const unread = new Set(differences(given, output).map(({ at }) => at));
-  if (differences(given, forms.decode(stored)).some(({ at, isConflict }) => isConflict && unread.has(at))) return false;
-  const changes = differences(await runValidating(outputOf(forms, expected)), output);
-  if (changes.length === 0) return true;
-  const varying = new Set((await Promise.all([varyingPaths(forms, expected), varyingPaths(forms, stored)])).flat());
+/** What the client has found out about a condition. */
+export interface Finding {
+  /** If false, the cluster will reject the command. It is still sent, for its result and its idempotency key. */
+  readonly holds: boolean;
+  /** For an expected value, the bytes that the cluster must require. */
+  readonly bytes: Uint8Array;
+  /** Undefined unless the condition holds. */
+  readonly read?: RecordRead | undefined;
+}
+
+/** Requires a record that exists. */
+export class Condition {
+  readonly expected: Version | GivenValue;
+  readonly #format: BucketFormat<unknown>;
+  readonly #key: string;
+
+  constructor(format: BucketFormat<unknown>, key: string, expected: Version | GivenValue) {
+    // Equal properties would not prove equal values.
+    if (expected instanceof GivenValue && expected.error && expected.copy?.hidesState === true) throw expected.error;
+    this.expected = expected;
+    this.#format = format;
+    this.#key = key;
+  }
+
+  /** Reads the record. Returns `undefined` if neither the condition nor one of the puts depends on its value. */
+  async find(
+    context: ClientContext,
+    { signal, timeoutMs }: CallOptions,
+    puts: readonly CheckedPut[],
+  ): Promise<Finding | undefined> {
+    const { expected } = this;
+    const needsRead = expected instanceof GivenValue ? expected.copy !== undefined : puts.some((put) => put.needsRead);
+    if (!needsRead) return undefined;
+    const query = { type: 'get', key: keyBytes(this.#format.fullKey(this.#key)) } as const;
+    const stored = await context.call(() => query, { signal, timeoutMs, level: 'linearizable' }, storedResult);
+    // Random bytes keep a record that changes meanwhile from meeting the condition, because nothing was merged into it.
+    return (stored && (await this.#match(stored))) ?? { holds: false, bytes: randomBytes(16) };
+  }
+
+  async #match(stored: Versioned): Promise<Finding | undefined> {
+    const { expected } = this;
+    const bytes = stored.value;
+    if (!(expected instanceof GivenValue) && expected !== stored.version) return undefined;
+    const entry = await this.#format.entryOrError(this.#key, { ...stored, value: new Uint8Array(bytes) });
+    const isValid = !(entry instanceof InvalidValueError);
+    const read = new RecordRead(this.#format, this.#key, stored, isValid ? entry : undefined);
+    const holds =
+      !(expected instanceof GivenValue) ||
+      equalBytes(expected.bytes, bytes) ||
+      (isValid && (await readsAs(this.#format.formsOf(this.#key), expected, bytes, entry.value).catch(() => false)));
+    return holds ? { holds, bytes, read } : undefined;
+  }
+}
+
+export class CheckedPut {
+  readonly given: Uint8Array;
+  /** A text or a byte array without a schema has no part that the record's value could affect. */
+  readonly needsRead: boolean;
+  readonly #format: BucketFormat<unknown>;
+  readonly #key: string;
+  readonly #value: GivenValue;
+  /** Set if the put replaces the whole record in any case. It is then validated at once. */
+  readonly #whole: Prepared | undefined;
+
+  constructor(format: BucketFormat<unknown>, key: string, value: unknown) {
+    this.#format = format;
+    this.#key = key;
+    this.#whole = format.readsOutput ? undefined : format.prepare(key, value);
+    this.#value = new GivenValue(format, key, value);
+    this.given = this.#value.bytes;
+    this.needsRead = format.readsOutput || !(typeof value === 'string' || value instanceof Uint8Array);
+  }
+
+  /** Returns the bytes to send. They may be invalid if the condition has failed. */
+  async bytesAfter(finding: Finding | undefined): Promise<Uint8Array> {
+    const { copy, error } = this.#value;
+    finding?.read?.refuseRounding();
+    if (this.#whole !== undefined) return this.#whole.stored;
+    if (finding?.holds === false) return this.given;
+    const original = finding?.read?.original;
+    if (original !== undefined) return (await this.#format.writeBack(this.#key, original, copy as ValueCopy)).bytes;
+    if (error !== undefined) throw error;
+    return this.#format.prepare(this.#key, this.#format.formsOf(this.#key).decode(this.given)).stored;
+  }
+}
+
+/** Whether a record reads as the expected output, or as the expected input would, apart from parts that vary. */
+async function readsAs(forms: ValueForms, expected: GivenValue, stored: Uint8Array, output: unknown): Promise<boolean> {
+  const given = expected.copy?.value;
+  const unread = differences(given, output);
+  if (unread.length === 0) return true;
+  const varying = new Set(await varyingPaths(forms, stored));
+  // A value that the caller has stated must be the stored one or the one read, even if the output hides it or varies.
+  const conflicts = differences(given, forms.decode(stored)).filter(
+    ({ left, right }) => left !== undefined && left !== null && right !== undefined,
+  );
+  const unreadPaths = new Set(unread.map(({ at }) => at));
+  if (conflicts.some(({ at }) => unreadPaths.has(at))) return false;
+  if (unread.every(({ at }) => varying.has(at))) return true;
+  const changes = differences(await runValidating(outputOf(forms, expected.bytes)), output);
+  if (changes.length > 0) for (const at of await varyingPaths(forms, expected.bytes)) varying.add(at);
   return changes.every(({ at }) => varying.has(at));
 }

@@ -45,11 +45,14 @@ export class InvalidValueError extends KvorumError {
   }
 }
 
+export function pathOf({ path = [] }: SchemaIssue): string[] {
+  return Array.from(path, (part) => String(typeof part === 'object' && part !== null ? part.key : part));
+}
+
 function summary(issues: readonly SchemaIssue[]): string {
-  const shown = Array.from(issues.slice(0, ISSUES_IN_MESSAGE), ({ message, path = [] }) => {
-    const place = Array.from(path, (part) => String(typeof part === 'object' && part !== null ? part.key : part)).join(
-      '.',
-    );
+  const shown = Array.from(issues.slice(0, ISSUES_IN_MESSAGE), (issue) => {
+    const { message } = issue;
+    const place = pathOf(issue).join('.');
     return place === '' ? message : `${place}: ${message}`;
   });
   if (issues.length > shown.length) shown.push(`and ${issues.length - shown.length} more`);

@@ -5,9 +5,8 @@ import { types } from 'node:util';
 import { delay } from '../../adapters/system-clock.ts';
 import type { Addition, Validating, ValueForms } from './additions.ts';
 import { byField, decodeWith, fieldOf, outputOf, runValidating, withHarmless } from './additions.ts';
-import { pairWithOutput } from './element-pairs.ts';
-import type { Container } from './value-walk.ts';
-import { differences, memberOf, pathText, walkTogether } from './value-walk.ts';
+import type { Path } from './value-walk.ts';
+import { differences, groupBy, isContainer, isObject, isSameKind, labelOf, memberOf, pathText } from './value-walk.ts';
 
 /** A timer of this length ends in a later millisecond of the wall clock. */
 const CLOCK_TICK_MS = 2;
@@ -15,24 +14,48 @@ const REMEMBERED_INPUTS_MAX = 256;
 /** A value that is nested deeper may have a cycle. */
 const QUICK_DEPTH_MAX = 32;
 
-/** Lists the properties that a schema's output has and its input lacks: defaults, and what a transform computes. */
-export function filledIn(input: unknown, output: unknown): Required<Addition>[] {
-  const found: Required<Addition>[] = [];
-  if (!mayHaveFilledIn(input, output)) return found;
-  walkTogether(input, output, {
-    pair: pairWithOutput,
-    visit(given, result, parent, outputParent) {
-      if (result === undefined || Array.isArray(given)) return;
-      for (const name of Object.keys(result))
-        if (memberOf(given, name) === undefined && result[name] !== undefined)
-          found.push({ parent: [...parent], name, value: result[name], outputPath: [...outputParent, name] });
-    },
-  });
+export interface Filled extends Required<Addition> {
+  /** Whether the input has `null` for the property. */
+  readonly replacesNull: boolean;
+}
+
+/**
+ * Lists the properties that a schema's output has, and that its input lacks or has as `null`: defaults, and what a
+ * transform computes.
+ */
+export function filledIn(input: unknown, output: unknown): Filled[] {
+  const found: Filled[] = [];
+  const visit = (given: unknown, result: unknown, parent: Path, outputParent: Path): void => {
+    if (!isContainer(given) || !isSameKind(given, result) || !mayHaveFilledIn(given, result)) return;
+    const names = Array.isArray(given) ? inputIndexesOf(given, result as never) : Object.keys(result);
+    for (const [at, outputName] of Object.keys(result).entries()) {
+      const name = names[at];
+      const value = result[outputName];
+      if (name === undefined || value === undefined) continue;
+      const member = memberOf(given, name);
+      const outputPath = [...outputParent, outputName];
+      if (member === undefined || (member === null && value !== null))
+        found.push({ parent, name, value, outputPath, replacesNull: member === null });
+      else visit(member, value, [...parent, name], outputPath);
+    }
+  };
+  visit(input, output, [], []);
   return found;
+}
+
+/** Returns the index that each element of the output has in the input: its own, unless a transform sorts or filters. */
+function inputIndexesOf(input: readonly unknown[], output: readonly unknown[]): (string | undefined)[] {
+  const isShared = (name: string) =>
+    [input, output].every((array) => array.every((each) => isContainer(each) && Object.hasOwn(each, name)));
+  const names = isContainer(input[0]) ? Object.keys(input[0]).filter(isShared) : [];
+  const byLabel = groupBy(Object.keys(input), (index) => labelOf(input[Number(index)], names));
+  const indexes = output.map((element) => byLabel.get(labelOf(element, names))?.shift());
+  return indexes.includes(undefined) && input.length === output.length ? Object.keys(input) : indexes;
 }
 
 /** False only if `filledIn` finds nothing. It runs for every read and write, so it allocates nothing. */
 export function mayHaveFilledIn(input: unknown, output: unknown, depth = 0): boolean {
+  if (input === null) return output !== null;
   if (input === output || !isObject(input) || !isObject(output) || ArrayBuffer.isView(output)) return false;
   if (depth === QUICK_DEPTH_MAX) return true;
   if (Array.isArray(output)) {
@@ -55,15 +78,9 @@ export interface Validated {
   readonly filled: readonly Addition[];
 }
 
-/**
- * Returns the input with its defaults. It omits a default whose stored form would change the output. `inputs` remembers
- * the fields that the schema is known to read.
- */
-export function* withDefaults(
-  forms: ValueForms,
-  { bytes, output, filled }: Validated,
-  inputs: Set<string>,
-): Validating<Uint8Array> {
+/** Returns the input with its defaults. It omits a default whose stored form would change the output. */
+export function* withDefaults(forms: ValueForms, { bytes, output, filled }: Validated): Validating<Uint8Array> {
+  const inputs = forms.inputFields;
   function* inputsAmong(fields: readonly Addition[][], probed: Uint8Array): Validating<Addition[][]> {
     const found: Addition[][] = [];
     for (const field of fields) {
@@ -105,11 +122,7 @@ function* isInput(
   }
 }
 
-function isObject(value: unknown): value is Container {
-  return typeof value === 'object' && value !== null;
-}
-
-function otherThan(value: unknown): unknown {
+export function otherThan(value: unknown): unknown {
   if (typeof value === 'boolean') return !value;
   if (typeof value === 'number') return value === 1 ? 2 : 1;
   return value === 'a' ? 'b' : 'a';

@@ -193,6 +193,8 @@ export interface IndexedBucket<Output = unknown, Input = Output, Indexes = Index
   Output,
   Input
 > {
+  /** Like {@link Bucket.raw}. Its look-ups take the same values, and return the stored form. */
+  readonly raw: IndexedBucket<Input, Input, Indexes>;
   /** Returns a unique index. It sends nothing. */
   index<Name extends UniqueIndexName<Indexes> & keyof Indexes>(
     name: Name,

@@ -85,9 +85,11 @@ export class StoredIndex<Output = unknown> {
   async locate(key: string, stored: Versioned | undefined): Promise<Located<Output> | InvalidValueError | undefined> {
     if (stored === undefined) return undefined;
     try {
-      const record = await this.format.entryOf(key, stored);
-      const positions = this.positionsOf(key, record.value, stored);
-      return positions.size === 0 ? undefined : { record, positions };
+      const { format } = this;
+      const validated = await format.validating.entryOf(key, stored);
+      const positions = this.positionsOf(key, validated.value, stored);
+      if (positions.size === 0) return undefined;
+      return { record: format.validating === format ? validated : await format.entryOf(key, stored), positions };
     } catch (error) {
       if (error instanceof InvalidValueError) return error;
       throw error;

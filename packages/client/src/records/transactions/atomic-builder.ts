@@ -1,7 +1,7 @@
 /**
  * The builder behind `client.atomic()`.
  *
- * State: the steps so far, the schema validations that are still running, the records with indexes or a schema, and
+ * State: the steps so far, the schema validations that are still running, the records with indexes or a check, and
  * whether it was committed. Invariant: the steps are sent at most once, and none is added after `commit`.
  */
 import type { AtomicCommand, StepResult, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
@@ -9,17 +9,18 @@ import { throwAsNotApplied } from '../../core/steps/errors.ts';
 import { badRequest, checkOptions, keyBytes } from '../../calls/options/arguments.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
 import type { Bucket } from '../buckets/buckets.ts';
+import { CheckedPut, Condition, GivenValue } from '../buckets/conditions.ts';
 import { indexesOf } from '../indexes/bucket-indexes.ts';
 import type { Bytes, ExpiryOptions, Guard, GuardOptions, ServedBy } from '../../calls/key-value.ts';
 import { unexpected, withCounterJson, withKeyText, withText } from '../../calls/boundary/results.ts';
 import { known, refuseExtra, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
-import { guardCheck } from '../../keys/writes/write-options.ts';
+import { checkExpiry, guardCheck } from '../../keys/writes/write-options.ts';
 import type { Verdict, WriteScope } from '../../keys/writes/commit.ts';
 import { atomicCommand, commitIn } from '../../keys/writes/commit.ts';
+import { CheckedRecords } from './checked-records.ts';
 import { commitIndexed } from './commit-indexed.ts';
 import { refuseInAttempt } from '../../calls/boundary/enclosing-attempts.ts';
 import { IndexedRecords } from './indexed-records.ts';
-import { SchemaSteps } from './schema-steps.ts';
 import { addStep, checkStep, preparedPutStep, putStep } from './steps.ts';
 import type {
   Atomic,
@@ -39,7 +40,7 @@ export class AtomicBuilder implements Atomic {
   readonly #operations: TransactionOperation[] = [];
   #validations: Promise<unknown>[] | undefined;
   #indexed: IndexedRecords | undefined;
-  #schemaSteps: SchemaSteps | undefined;
+  #records: CheckedRecords | undefined;
   #isCommitted = false;
 
   constructor(scope: WriteScope) {
@@ -80,36 +81,49 @@ export class AtomicBuilder implements Atomic {
     return this.#append(this.#operations, { type: 'get', key: this.#keys.key(key) });
   }
 
-  in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input> {
+  in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input | Output> {
     const format = formatOf(bucket);
     const indexes = indexesOf(bucket);
-    const schemaSteps = format.hasSchema ? (this.#schemaSteps ??= new SchemaSteps()) : undefined;
+    const records = (this.#records ??= new CheckedRecords());
     const write = (key: string, operation: TransactionOperation): void => {
       this.#append(this.#operations, operation);
       if (indexes !== undefined) (this.#indexed ??= new IndexedRecords()).add(indexes, key);
     };
-    const scope: BucketAtomic<Input> = {
+    const scope: BucketAtomic<Input | Output> = {
       check: (key, check, options?: unknown, extra?: unknown) => {
         refuseUnknownOptions("a transaction's check", options, {}, extra);
-        this.#append(
-          this.#checks,
-          checkStep(format.fullKey(key), check, (value) => format.encode(key, value)),
-        );
-        schemaSteps?.noteCheck(format, key, this.#checks.length - 1, this.#checks.at(-1) as TransactionCheck);
+        const fullKey = format.fullKey(key);
+        const { value } = Object(check) as { readonly value?: unknown };
+        const given = value === undefined ? undefined : new GivenValue(format, key, value);
+        const step = checkStep(fullKey, check, () => (given as GivenValue).bytes);
+        const expected = step.type === 'version' ? step.version : (given ?? 0);
+        const condition = expected === 0 ? undefined : new Condition(format, key, expected);
+        this.#append(this.#checks, step);
+        if (condition !== undefined) records.noteCheck(fullKey, this.#checks.length - 1, condition);
         return scope;
       },
       put: (key, value, options, extra?: unknown) => {
         refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
-        const prepared = format.prepare(key, value);
-        const { operation, validation } = preparedPutStep(format.fullKey(key), prepared, options, format.expiry);
+        const fullKey = format.fullKey(key);
+        const checked = records.has(fullKey) ? new CheckedPut(format, key, value) : undefined;
+        const { given, stored } = checked
+          ? { given: checked.given, stored: checked.given }
+          : format.prepare(key, value);
+        const { operation, validation } = preparedPutStep(fullKey, { given, stored }, options, format.expiry);
         write(key, operation);
-        schemaSteps?.notePut(this.#operations.length - 1, prepared.given);
+        const expiry = checkExpiry(options ?? {}, format.expiryAfterRead);
+        const asChecked = () => ({
+          put: checked ?? new CheckedPut(format, key, format.formsOf(key).decode(given)),
+          expiry,
+        });
+        records.notePut(fullKey, { at: this.#operations.length - 1, given, asChecked });
         if (validation !== undefined) (this.#validations ??= []).push(validation);
         return scope;
       },
       delete: (key, options?: unknown, extra?: unknown) => {
         refuseUnknownOptions("a transaction's delete", options, {}, extra);
         write(key, { type: 'delete', key: keyBytes(format.fullKey(key)) });
+        records.noteDelete(format.fullKey(key));
         return scope;
       },
       in: (other) => this.in(other),
@@ -134,8 +148,8 @@ export class AtomicBuilder implements Atomic {
   }
 
   #complete(command: AtomicCommand, options: GuardOptions): Promise<AtomicResult> {
-    if (this.#schemaSteps === undefined) return this.#send(command, options);
-    return this.#schemaSteps.send(this.#scope.context, command, options, (...args) => this.#send(...args));
+    if (this.#records === undefined) return this.#send(command, options);
+    return this.#records.send(this.#scope.context, command, options, (...args) => this.#send(...args));
   }
 
   #send(command: AtomicCommand, options: GuardOptions): Promise<AtomicResult> {

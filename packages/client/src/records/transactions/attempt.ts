@@ -2,7 +2,7 @@
  * One run of a transaction's body: its reads and its buffered writes.
  *
  * State: the first read of each key, the pending reads, the writes in order, the written records that have indexes,
- * what schemas have stripped from the records read, and the phase. Invariants: a key is fetched once, so reads are
+ * the records read through buckets, and the phase. Invariants: a key is fetched once, so reads are
  * repeatable; every value that the body has received is in `reads`; a run succeeds only with no read pending, and no
  * write since the body returned.
  */
@@ -13,11 +13,9 @@ import type { Steps } from '../../core/steps/steps.ts';
 import type { BodyRun } from '../../core/procedures/transaction.ts';
 import { badRequest, keyBytes } from '../../calls/options/arguments.ts';
 import { awaiting } from '../../calls/boundary/bridge.ts';
-import type { BucketFormat } from '../buckets/bucket-format.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
 import type { Bucket, BucketEntry } from '../buckets/buckets.ts';
-import { RoundedReads } from '../buckets/rounded-numbers.ts';
-import { StrippedProperties } from '../buckets/stripped-properties.ts';
+import { RecordRead } from '../buckets/record-read.ts';
 import { indexesOf, indexNamed } from '../indexes/bucket-indexes.ts';
 import type { CheckedRead } from './entry-moves.ts';
 import { withEntries } from './entry-writes.ts';
@@ -31,6 +29,7 @@ import { known, refuseUnknownOptions } from '../../calls/options/unknown-options
 import { IndexedRecords } from './indexed-records.ts';
 import type { IndexReader } from './read-by-index.ts';
 import { readByIndex } from './read-by-index.ts';
+import { RecordReads } from './record-reads.ts';
 import { addStep, preparedPutStep, putStep, valueAfter } from './steps.ts';
 import type { CounterOptions, IndexedBucketTransaction, Transaction, TransactionRead } from './transactions.ts';
 import type { KeyScope } from '../../calls/options/key-scope.ts';
@@ -70,10 +69,9 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   readonly #writesByKey = new Map<string, TransactionOperation[]>();
   /** The validations by asynchronous schemas. Each one completes the value of its write. */
   readonly #validations = new Map<TransactionOperation, Promise<unknown>>();
-  readonly #strippedByKey = new Map<string, StrippedProperties>();
+  readonly #records = new RecordReads();
   /** The reads in flight, as promises that never reject. */
   readonly #pendingReads = new Set<Promise<unknown>>();
-  readonly #rounded = new RoundedReads();
   #indexed: IndexedRecords | undefined;
   /** The keys whose absence an adopted command checks. They need no read. */
   #requiredAbsent: ReadonlySet<string> | undefined;
@@ -116,20 +114,23 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
 
   in<Output, Input>(bucket: Bucket<Output, Input>): IndexedBucketTransaction<Output, Input, IndexDefinitions<Output>> {
     const format = formatOf(bucket);
+    const noted = (entry: BucketEntry<Output>, found: TransactionRead): BucketEntry<Output> => {
+      this.#records.add(format.fullKey(entry.key), new RecordRead(format, entry.key, found, entry));
+      return entry;
+    };
     return {
       get: (key, options?: unknown) =>
         this.#track(async () => {
           const found = await this.#read(format.fullKey(key), options);
-          if (found !== undefined) this.#rounded.note(format, key, found);
-          return found && this.#noteStripped(format, found, await format.entryOf(key, found));
+          return found && noted(await format.entryOf(key, found), found);
         }),
       put: (key, value, options, extra?: unknown) => {
         if (!this.#admitsWrite()) return;
         refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
         const fullKey = format.fullKey(key);
-        const prepared = format.prepare(key, value, this.strippedFrom(fullKey));
-        this.#rounded.checkWrite(fullKey, prepared.given);
-        const { operation, validation } = preparedPutStep(fullKey, prepared, options, format.expiry);
+        const prepared = this.#records.prepare(format, key, value);
+        const expiry = this.#records.has(fullKey) ? format.expiryAfterRead : format.expiry;
+        const { operation, validation } = preparedPutStep(fullKey, prepared, options, expiry);
         this.#bufferRecord(bucket, key, operation);
         if (validation !== undefined) this.#validations.set(operation, validation);
       },
@@ -137,7 +138,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
         if (!this.#admitsWrite()) return;
         refuseUnknownOptions("a transaction's delete", options, {}, extra);
         this.#bufferRecord(bucket, key, { type: 'delete', key: keyBytes(format.fullKey(key)) });
-        this.#strippedByKey.delete(format.fullKey(key));
+        this.#records.forget(format.fullKey(key));
       },
       index: (name) => {
         const index = indexNamed(indexesOf<Output>(bucket), name);
@@ -145,29 +146,25 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
           get: (value, options?: unknown) =>
             this.#track(async () => {
               const entry = await this.#lookUp(index, value, options);
-              const found = format.hasSchema && entry && (await this.#read(format.fullKey(entry.key), {}));
-              return found ? this.#noteStripped(format, found, entry) : entry;
+              const found = entry && (await this.#read(format.fullKey(entry.key), {}));
+              return found && noted(entry, found);
             }),
         };
       },
     };
   }
 
-  /** Returns what the schema has stripped from a record that this run has read. */
-  strippedFrom(fullKey: string): StrippedProperties | undefined {
-    return this.#strippedByKey.get(fullKey);
-  }
-
-  /** Like `in(bucket).put` for a value that is already validated and encoded. The bucket's TTL does not apply. */
-  putEncoded<Output, Input>(
+  /** Like `in(bucket).put`, but returns the value as a read will. The bucket's TTL does not apply. */
+  async putAsRead<Output, Input>(
     bucket: Bucket<Output, Input>,
     key: string,
-    value: Uint8Array,
+    value: unknown,
     options: ExpiryOptions,
-  ): void {
-    const fullKey = formatOf(bucket).fullKey(key);
-    this.#rounded.checkWrite(fullKey, value);
-    this.#bufferRecord(bucket, key, putStep(fullKey, value, options));
+  ): Promise<Output> {
+    const format = formatOf(bucket);
+    const { bytes, output } = await this.#records.prepareAsRead(format, key, value);
+    this.#bufferRecord(bucket, key, putStep(format.fullKey(key), bytes, options));
+    return output as Output;
   }
 
   /** Takes over the operations of a command, in place of a body's writes. */
@@ -234,7 +231,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     if (!needsStored || this.#fetches.has(name)) await this.#scope.nextTurn();
     const found = needsStored ? (await this.#fetchOnce(bytes)).found : undefined;
     const validations = writes.flatMap((write) => this.#validations.get(write) ?? []);
-    if (validations.length > 0) await Promise.allSettled(validations);
+    if (validations.length > 0) await Promise.all(validations);
     if (isLink(found?.value)) throw largeRedisValueError();
     const value = writes.reduce(valueAfter, found?.value);
     return value && withText({ value: new Uint8Array(value), version: writes.length > 0 ? 0 : (found?.version ?? 0) });
@@ -251,30 +248,12 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     const reader: IndexReader = {
       written: written.map(({ key }) => key),
       entry: (entryKey) => this.#read(entryKey, undefined),
-      record: async (key) => {
-        const found = await this.#read(format.fullKey(key), undefined);
-        if (found !== undefined) this.#rounded.note(format, key, found);
-        return found;
-      },
+      record: (key) => this.#read(format.fullKey(key), undefined),
       // A later attempt may read from a cluster snapshot, or within a reservation.
       onRead: this.attempt === 1 ? this.#takeOver : undefined,
       source: this.#scope.source,
     };
     return readByIndex(reader, index, value);
-  }
-
-  /** Records what the schema has stripped from an entry that the body is about to receive, and returns the entry. */
-  #noteStripped<Output>(
-    format: BucketFormat<Output>,
-    found: TransactionRead,
-    entry: BucketEntry<Output>,
-  ): BucketEntry<Output> {
-    if (!format.hasSchema) return entry;
-    const fullKey = format.fullKey(entry.key);
-    const stripped = this.#strippedByKey.get(fullKey) ?? new StrippedProperties();
-    stripped.note(format.formsOf(entry.key).decode(found.value), entry.value);
-    this.#strippedByKey.set(fullKey, stripped);
-    return entry;
   }
 
   async #writeEntries(indexed: IndexedRecords): Promise<void> {

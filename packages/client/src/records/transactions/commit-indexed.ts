@@ -28,7 +28,14 @@ import { commitWithEntries } from '../indexes/room-for-entries.ts';
 import type { RunOptions } from './run-transaction.ts';
 import { ON_PROGRESS, runTransaction, SEND } from './run-transaction.ts';
 
-type Options = Omit<GuardOptions, 'guard'> & Pick<RunOptions, typeof ON_PROGRESS>;
+const WILL_FAIL = Symbol('willFail');
+
+type Options = Omit<GuardOptions, 'guard'> & Pick<RunOptions, typeof ON_PROGRESS> & { readonly [WILL_FAIL]?: true };
+
+/** Returns the options of a command with a check that is known to fail. Its values get no entries, and may be invalid. */
+export function expectingRejection<Given extends GuardOptions>(options: Given): Given {
+  return { ...options, [WILL_FAIL]: true };
+}
 
 /** `closed` stands for a failed gate. */
 type Outcome = { readonly verdict: Verdict; readonly served: ServedBy } | 'closed';
@@ -63,10 +70,11 @@ class IndexedCommit {
   }
 
   async run(direct: DirectPuts | undefined): Promise<Exclude<Outcome, 'closed'>> {
-    if (direct !== undefined) await this.#putDirectly(direct);
-    const violation = this.#outcome === undefined ? await this.#transact() : undefined;
+    const willFail = this.#options[WILL_FAIL] === true;
+    if (direct !== undefined && !willFail) await this.#putDirectly(direct);
+    const violation = this.#outcome === undefined && !willFail ? await this.#transact() : undefined;
     // A failed check of the caller, a lost lock and the result of an earlier call all come before the violation.
-    if (violation !== undefined && (this.#command.checks.length > 0 || this.#idempotency !== undefined)) {
+    if (this.#command.checks.length > 0 || this.#idempotency !== undefined) {
       const refusal = { ...this.#command, checks: [] };
       while (this.#outcome === undefined) await this.#send(refusal, this.#callOptions(), 'closed');
     }

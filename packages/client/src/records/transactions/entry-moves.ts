@@ -57,7 +57,7 @@ export async function entriesOfValue(
   bytes: Uint8Array,
   stored?: Versioned,
 ): Promise<Map<StoredIndex, string[]>> {
-  const { value } = await format.decode(key, bytes, stored);
+  const { value } = await format.validating.decode(key, bytes, stored);
   return new Map(all.map((index) => [index, [...index.positionsOf(key, value, stored).keys()]]));
 }
 

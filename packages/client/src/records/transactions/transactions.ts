@@ -109,7 +109,7 @@ export interface Atomic {
    *
    * @throws `bad-request` if `bucket` is not a result of `client.bucket`.
    */
-  in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input>;
+  in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input | Output>;
   /**
    * Executes the transaction exactly once. A failed check is not an error. A builder can be committed only once.
    *
@@ -122,14 +122,13 @@ export interface Atomic {
 }
 
 /**
- * Adds steps on the keys of one bucket to an {@link Atomic}. An asynchronous schema makes `commit` reject instead of
- * `put`.
+ * Adds steps on the keys of one bucket to an {@link Atomic}. If the schema is asynchronous or the record is checked, an
+ * invalid value makes `commit` reject instead of `put`.
  */
 export interface BucketAtomic<Input> extends Pick<Atomic, 'in' | 'commit'> {
   /**
-   * Requires a condition, like `Atomic.check`. A `{ value }` is compared as by {@link Bucket.cas}. With a schema, the
-   * commit first reads a record whose value is checked, or whose version is checked and which it replaces. A `put` of
-   * that record keeps the stored properties that the schema strips.
+   * Requires a condition, like `Atomic.check`. A `{ value }` is compared as by {@link Bucket.cas}. A `put` of a
+   * record whose version or value is checked changes it like {@link Bucket.update}, so the commit may first read it.
    *
    * @returns This view.
    * @throws `bad-request` unless `check` has exactly one condition; an {@link InvalidValueError} if its value cannot be
@@ -137,7 +136,7 @@ export interface BucketAtomic<Input> extends Pick<Atomic, 'in' | 'commit'> {
    */
   check(key: string, check: Check<Input>): this;
   /**
-   * Sets the value of a key. The bucket's TTL applies as in {@link Bucket.put}.
+   * Sets the value of a key like {@link Bucket.put}, unless the record's version or value is checked.
    *
    * @returns This view.
    * @throws An {@link InvalidValueError} if `value` fails the codec or a synchronous schema.
@@ -209,14 +208,14 @@ export interface BucketTransaction<Output, Input = Output> {
    */
   get(key: string): Promise<BucketEntry<Output> | undefined>;
   /**
-   * Sets the value of a key at commit. The bucket's TTL applies as in {@link Bucket.put}. If the transaction has read
-   * the record, the stored properties that the schema strips are kept.
+   * Sets the value of a key at commit. If the transaction has read the record, the put changes it like
+   * {@link Bucket.update}. Otherwise it takes the schema's input, like {@link Bucket.put}.
    *
    * @throws An {@link InvalidValueError} at once if `value` fails the codec or a synchronous schema. An asynchronous
    *   schema makes the transaction reject instead. It also throws this error if the transaction has read a number that
    *   the codec rounds, and the write replaces that key or contains the rounded number.
    */
-  put(key: string, value: Input, options?: StepOptions): void;
+  put(key: string, value: Input | Output, options?: StepOptions): void;
   /**
    * Deletes a key at commit. Later reads of this transaction find it absent.
    *
