@@ -34,12 +34,11 @@ export async function startService({ db, sendMail, port }: Options) {
 
   // The Redis port knows no namespaces, so BullMQ gets the prefix itself.
   const prefix = `${app.prefix}bull`;
-  const forQueue = { prefix, connection: await redisOptions(app, { prefix }) };
-  const forWorker = { prefix, connection: await redisOptions(app, { prefix, worker: true }) };
-  const queue = new Queue('{mail}', { ...forQueue, defaultJobOptions: JOB_OPTIONS }).on('error', console.error);
+  const bullOptions = { prefix, connection: await redisOptions(app, { prefix }) };
+  const queue = new Queue('{mail}', { ...bullOptions, defaultJobOptions: JOB_OPTIONS }).on('error', console.error);
   // This call ends the start if the token does not cover the prefix.
   await queue.count();
-  const worker = new Worker<{ id: string }>('{mail}', (job) => welcome(job.data.id), forWorker);
+  const worker = new Worker<{ id: string }>('{mail}', (job) => welcome(job.data.id), bullOptions);
   worker.on('error', console.error).on('failed', (_job, error) => console.error(error));
 
   async function welcome(id: string): Promise<void> {

@@ -2,6 +2,9 @@
 import type { RedisEndpoint } from '@kvorum/client/internal';
 import { LOOPBACK } from '@kvorum/common/internal';
 import type { RedisConnectionOptions } from './connection-options.ts';
+import { clusterConnector, DirectoryConnector } from './connectors.ts';
+import type { Ioredis } from './installed-ioredis.ts';
+import { WORKER_OPTIONS } from './worker-connections.ts';
 
 /** The options that can change while a program runs. */
 interface Login {
@@ -27,7 +30,7 @@ const FAILOVER = {
   sentinelReconnectStrategy: () => 1000,
 };
 
-export function ioredisOptions(endpoint: RedisEndpoint, isWorker: boolean): RedisConnectionOptions {
+export function ioredisOptions(endpoint: RedisEndpoint, isWorker: boolean, ioredis?: Ioredis): RedisConnectionOptions {
   const issuedPasswords = new Set<string | undefined>();
   function currentLogin(): Login {
     const login = loginOf(endpoint);
@@ -44,11 +47,14 @@ export function ioredisOptions(endpoint: RedisEndpoint, isWorker: boolean): Redi
 
   const route =
     endpoint.type === 'directory'
-      ? { host: LOOPBACK }
-      : { ...sentinelOptions(endpoint), sentinelRetryStrategy: retryStrategy };
-  // BullMQ refuses a worker an ioredis client whose commands give up during an outage.
-  const patience = isWorker ? { maxRetriesPerRequest: null } : {};
-  return { ...route, ...currentLogin(), ...patience, autoResendUnfulfilledCommands: isWorker, retryStrategy };
+      ? { host: LOOPBACK, Connector: DirectoryConnector }
+      : {
+          ...sentinelOptions(endpoint),
+          sentinelRetryStrategy: retryStrategy,
+          Connector: ioredis && clusterConnector(ioredis),
+        };
+  const retries = isWorker ? WORKER_OPTIONS : { autoResendUnfulfilledCommands: false };
+  return { ...route, ...currentLogin(), ...retries, retryStrategy };
 }
 
 function loginOf(endpoint: RedisEndpoint): Login {

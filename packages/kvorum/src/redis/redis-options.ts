@@ -6,6 +6,7 @@ import { refuseUnknownOptions } from '@kvorum/client/internal';
 import type { OpenLocation } from '../open/open.ts';
 import { open } from '../open/open.ts';
 import type { RedisConnectionOptions } from './connection-options.ts';
+import { installedIoredis } from './installed-ioredis.ts';
 import { ioredisOptions } from './ioredis-options.ts';
 
 /** Options of {@link redisOptions}. */
@@ -16,8 +17,9 @@ export interface RedisUse {
    */
   readonly prefix?: string | undefined;
   /**
-   * Set this for BullMQ's `Worker` and `QueueEvents`, and for nothing else. Their connections then resend a command
-   * whose reply was lost. Otherwise a worker would record a finished job as failed. Default: false.
+   * Gives every connection a worker's behavior: its commands wait through any outage, and are resent if their reply
+   * was lost. BullMQ's `Worker` and `QueueEvents` need this only for a cluster, in a bundle that runs without the
+   * package ioredis in `node_modules`. Default: false.
    */
   readonly worker?: boolean | undefined;
 }
@@ -26,18 +28,21 @@ export interface RedisUse {
 type RedisSource = Namespace & { redisEndpoint(): Promise<RedisEndpoint> };
 
 /**
- * Returns the options for `new Redis(options)` of ioredis 6, which are also a `connection` for BullMQ. They follow a
- * failover of a cluster, and a restart of a directory's server. A command whose reply was lost is rejected, not resent.
+ * Returns the options for `new Redis(options)` of ioredis 6.1, which are also a `connection` for BullMQ. They follow a
+ * failover of a cluster, and a restart of a directory's server. A command whose reply was lost is rejected, not resent,
+ * except for BullMQ's workers and other connections with `maxRetriesPerRequest: null`.
  *
  * @param source - A client, or any location that {@link open} takes. A directory's server runs until that client is
  *   closed. Given a directory's path, it runs until the process ends.
  * @returns Options that contain a password, so keep them out of logs.
- * @throws A `KvorumError`: `unsupported` if the cluster has no Redis port, `bad-request` for a namespace without a
- *   `prefix` inside it, `unauthenticated` for a secured cluster without a token, and the errors of {@link open}.
+ * @throws A `KvorumError`: `unsupported` if the cluster has no Redis port or ioredis is too old, `bad-request` for a
+ *   namespace without a `prefix` inside it, `unauthenticated` for a secured cluster without a token, and the errors of
+ *   {@link open}.
  * @example
  * ```ts
- * const queue = new Queue('mail', { connection: await redisOptions(db) });
- * const worker = new Worker('mail', send, { connection: await redisOptions(db, { worker: true }) });
+ * const connection = await redisOptions(db);
+ * const queue = new Queue('mail', { connection });
+ * const worker = new Worker('mail', send, { connection });
  * ```
  */
 export async function redisOptions(
@@ -48,8 +53,9 @@ export async function redisOptions(
   const { prefix = '', worker = false } = options ?? {};
   if (typeof prefix !== 'string') throw new KvorumError('bad-request', 'the option prefix must be a string');
   if (typeof worker !== 'boolean') throw new KvorumError('bad-request', 'the option worker must be true or false');
+  const ioredis = installedIoredis();
   const endpoint = await (isClient(source) ? endpointOf(source, prefix) : endpointAt(source as OpenLocation, prefix));
-  return ioredisOptions(endpoint, worker);
+  return ioredisOptions(endpoint, worker, ioredis);
 }
 
 function isClient(source: unknown): source is RedisSource {

@@ -31,7 +31,7 @@ async function expectWorkThrough(bench: Bench, source: Source, fault: () => unkn
   const redis = redisWith(bench, connection);
   const queue = new Queue('{jobs}', { connection, prefix }).on('error', ignore);
   const worker = new Worker('{jobs}', async () => undefined, {
-    connection: await redisOptions(source, { prefix, worker: true }),
+    connection,
     prefix,
     concurrency: LOOPS,
     // A job whose delivery was lost returns after these times.
