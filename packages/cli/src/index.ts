@@ -93,7 +93,7 @@ export function runSession(options: SessionOptions): Promise<number> {
 /** Runs one command, or those of a text. Resolves with the exit status. */
 export function runCommands(options: SessionOptions, commands: Commands): Promise<number> {
   const input = options.input ?? process.stdin;
-  const values = new ValueSource(commands.type === 'command' ? input : undefined);
+  const values = new ValueSource(input);
   const { client, parallel = 1 } = options;
   return withSession(options, { values, input }, undefined, async (opened) => {
     if (commands.type === 'text') return runText(commands.text, { ...opened, client, parallel });

@@ -47,7 +47,7 @@ terminal, else a script from standard input, a line at a time. A script is UTF-8
 has any line ending. A comment begins with # and needs a line of its own.
 
 Values: @FILE is the content of a file ("~" is the home directory), "-" is standard input. After "--" every word
-of the command is taken verbatim: put -- dir 'D:\\build\\x64'. An argument that is not UTF-8 is refused. At the prompt, in
+of the command is taken verbatim: put -- "$key" "$value". An argument that is not UTF-8 is refused. At the prompt, in
 scripts and with -e, ";" separates commands, quotes keep spaces (put city "New York"), JSON is stored verbatim
 (put city {"name": "New York"}), and a quote or JSON that is open at the end of a line continues on the next one.
 
@@ -55,8 +55,8 @@ ${escapeNotes.join('\n')}
 
 Durations: numbers with the units ms, s, m, h and d, such as 250ms, 10s, 1.5h, 1h30m or 30d.
 
-Output: data goes to standard output, everything else to standard error. Non-printable bytes are shown as \\xHH;
-"get KEY --raw" prints them unchanged. With --json there is one JSON object per result on standard output, for example
+Output: data goes to standard output, everything else to standard error. Non-printable bytes are shown as \\xHH, except that
+"get" writes them unchanged to a file or pipe. With --json there is one JSON object per result on standard output, for example
   {"command":"get","key":"city","found":true,"value":"Stockholm","version":3}
   {"command":"cas","key":"city","applied":false,"value":"Oslo","version":4}
   {"error":{"code":"unavailable","message":"...","outcome":"not-applied"}}
@@ -92,6 +92,7 @@ Examples (in a checkout: npx kvorum client ...):
   KVORUM_URL=kvorum://db1,db2/shop kvorum client get city
   kvorum client --ca-file certs/ca.crt --token-file app.token get city
   kvorum client -e "put a 1; cas a 1 2; get a"
+  kvorum client -e 'get "r\\xe5d"'
   kvorum client --json get city < /dev/null
   kvorum client put session:7 anna --ttl 30m
   kvorum client watch config/ --prefix --state

@@ -137,10 +137,12 @@ describe('text output and exit statuses', () => {
     expect(await run(client, ['scan', '--timeout', '50'])).toMatchObject({ status: 2, out: '' });
   });
 
-  test('bytes that do not print are escaped, and exact with --raw', async () => {
+  test('bytes that do not print are escaped in a listing, and exact in the output of get', async () => {
     const client = await newClient();
-    await run(client, ['put', 'a', 'x\\x00\\xff']);
-    expect((await run(client, ['get', 'a'])).out).toBe('x\\x00\\xff\n');
+    await client.put('a', Buffer.from('x\x00\xff', 'latin1'));
+    await run(client, ['put', 'b\\x64', 'one\ntwo\\x64']);
+    expect((await run(client, ['scan'])).out).toBe('a\tx\\x00\\xff\nb\\x5cx64\tone\\x0atwo\\x5cx64\n');
+    expect((await run(client, ['get', 'b\\x64'])).out).toBe('one\ntwo\\x64\n');
     const streams = new Streams();
     const chunks: Buffer[] = [];
     streams.output.on('data', (chunk: Buffer) => chunks.push(chunk));
@@ -289,12 +291,11 @@ describe('--json', () => {
 
   test('prints keys and values that are not UTF-8 as base64, with an encoding field', async () => {
     const client = await newClient();
-    await run(client, ['put', '\\xfe', '\\xff\\x00']);
-    expect(await json(client, ['get', '\\xfe'])).toEqual({
-      command: 'get',
+    await client.put(Uint8Array.of(0xfe), Uint8Array.of(0xff, 0));
+    expect(await json(client, ['scan'])).toEqual({
+      command: 'scan',
       key: '/g==',
       keyEncoding: 'base64',
-      found: true,
       value: '/wA=',
       encoding: 'base64',
       version: 2,

@@ -166,7 +166,12 @@ describe('kvorum cluster', () => {
     );
     await admin(runSetHistory, { age: '7d', dryRun: true });
     expect(await client.cluster.setHistory({})).toMatchObject({ ageMs: 86_400_000 });
-    const { out } = await admin(runSetHistory, { age: '366d', size: '1.5GB', keepPrevious: ['a/', '\\x1b'] });
+    const { out } = await admin(runSetHistory, {
+      age: '366d',
+      size: '1.5GB',
+      keepPrevious: ['a/', '\\x1b'],
+      escapes: true,
+    });
     expect(out).toContain('keep previous  "a/" "\\x1b"');
     expect(await client.cluster.setHistory({})).toMatchObject({ ageMs: 366 * 86_400_000, bytes: 1.5e9 });
     expect((await admin(runSetHistory, { exclude: ['cache/'] })).out).toMatch(/exclude +"cache\/"/);

@@ -100,11 +100,11 @@ describe.runIf(process.platform !== 'win32')('with a command', () => {
   const isRunning = (pid: number) => listProcesses().some((entry) => entry.pid === pid);
 
   test('passes arguments, the guard and the exit status', async () => {
-    const script = 'echo "$KVORUM_LOCK_NAME $KVORUM_FENCING_TOKEN $0"; exit 7';
-    const ran = await run(['lock', 'e', '--json', '--', 'sh', '-c', script, '$HOME; \\x41'], { env });
+    const script = 'printf "%s\\n" "$KVORUM_LOCK_NAME $KVORUM_FENCING_TOKEN $0"; exit 7';
+    const ran = await run(['lock', 'e\\x41', '--json', '--', 'sh', '-c', script, '$HOME; \\x41'], { env });
     const [acquired = '', printed, exited = ''] = ran.out.split('\n');
     const { token } = JSON.parse(acquired) as { token: number };
-    expect({ status: ran.status, printed }).toEqual({ status: 7, printed: `e ${token} $HOME; \\x41` });
+    expect({ status: ran.status, printed }).toEqual({ status: 7, printed: `e\\x41 ${token} $HOME; \\x41` });
     expect(JSON.parse(exited)).toMatchObject({ event: 'exited', status: 7 });
     expect(await stateOf('e')).toMatchObject(FREE);
   });

@@ -120,7 +120,6 @@ describe('set quota', () => {
   it.each<[string, QuotaFlags]>([
     ['needs a prefix', { keys: '1' }],
     ['is empty', { prefix: '', keys: '1' }],
-    ['UTF-8', { prefix: String.raw`\xfe`, keys: '1' }],
     ['256', { prefix: 'x'.repeat(257), keys: '1' }],
     ['--size', { prefix, size: 'much' }],
     ['--size', { prefix, size: '' }],

@@ -11,8 +11,9 @@ import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { CommandReader } from '../src/input/command-reader.ts';
 import { parseCommand } from '../src/command-table.ts';
 import { parseInvocation } from '../src/program.ts';
-import { checksumOf, promptLineOf } from '../src/writes/write-request.ts';
+import { checksumOf, wordsOf } from '../src/writes/write-request.ts';
 import { ValueSource } from '../src/input/value-source.ts';
+import { lineOf } from '../src/text/copyable-command.ts';
 import { shellWord } from '../src/text/words.ts';
 
 const { cluster, begin, run } = useCluster();
@@ -42,11 +43,12 @@ async function losingReplies(): Promise<Client> {
 }
 
 /** The words of the printed command, as a shell splits them. */
-function printed({ status, err }: Ran): readonly string[] {
+function printed({ status, err }: Ran): readonly string[] | string {
   expect(status).toBe(4);
   const command = /^ {2}kvorum client (.*)\n$/ms.exec(err)?.[1];
   const argv = execFileSync('sh', ['-c', `printf '%s\\0' ${command}`], { encoding: 'utf8' }).split('\0');
-  return parseInvocation(argv.slice(0, -1)).words;
+  const { execute, words } = parseInvocation(argv.slice(0, -1));
+  return execute ?? words;
 }
 
 const awkward = [
@@ -95,8 +97,8 @@ test.each(awkward)('the retry printed for the REPL keeps the bytes of %j', (text
   const values = new ValueSource();
   const givenOf = (line: string) => parseCommand(new CommandReader().push(line)![0]!).given;
   const { given } = parseCommand(['put', '--', 'k', text].map(shellWord));
-  const txn = givenOf(promptLineOf({ given: givenOf('txn'), steps: [given] }, values));
-  for (const line of [promptLineOf({ given }, values), txn.operands[0]!.text])
+  const txn = givenOf(lineOf(wordsOf({ given: givenOf('txn'), steps: [given] }, values)));
+  for (const line of [lineOf(wordsOf({ given }, values)), txn.operands[0]!.text])
     expect(checksumOf({ given: givenOf(line) }, values, 'c')).toBe(checksumOf({ given }, values, 'c'));
 });
 

@@ -194,7 +194,7 @@ describe('scripts as editors save them', () => {
   });
 
   test('a bare CR in quotes stays in the value if lines end with LF', async () => {
-    expect((await script('put a "x\ry"\nput b "x\ry"\nget a; get b\n')).out).toContain('x\\x0dy\nx\\x0dy\n');
+    expect((await script('put a "x\ry"\nput b "x\ry"\nget a; get b\n')).out).toContain('x\ry\nx\ry\n');
   });
 
   test('repeated byte order marks, a Latin-1 comment and a final Ctrl-Z are ignored', async () => {
@@ -300,7 +300,7 @@ test('-e takes several lines too', async () => {
   const streams = new Streams();
   const options = { client: await newClient(), output: streams.output, error: streams.error, env: {} };
   expect(await runCommands(options, { type: 'text', text: 'put a "x\ny"\nget a' })).toBe(0);
-  expect(streams.out).toBe('OK version 2\nx\\x0ay\n');
+  expect(streams.out).toBe('OK version 2\nx\ny\n');
   expect(await runCommands(options, { type: 'text', text: 'put a "open' })).toBe(1);
   expect(streams.err).toBe('a double quote is not closed\n');
 });

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CommandReader } from '../src/input/command-reader.ts';
 import { showBytes, textOf } from '../src/text/show-bytes.ts';
-import { shellWord } from '../src/text/words.ts';
+import { keyBytesOf } from '../src/arguments/escapes-flag.ts';
 import { quoteWord } from '../src/repl/completion.ts';
 
 test.each([
@@ -34,14 +34,14 @@ const anyBytes = fc.oneof(
 test('the output of showBytes parses back to the same bytes as a shell argument', () => {
   fc.assert(
     fc.property(anyBytes, (bytes) => {
-      expect(Buffer.from(shellWord(showBytes(bytes)).bytes)).toEqual(Buffer.from(bytes));
+      expect(Buffer.from(keyBytesOf(showBytes(bytes), { escapes: true }))).toEqual(Buffer.from(bytes));
     }),
   );
 });
 
 test.each(['{"dir":"D:\\\\x64"}', '"a\\\x01"', '"a\\\xff"'])('%j is not shown as JSON with another meaning', (text) => {
   const bytes = Buffer.from(text, 'latin1');
-  expect(Buffer.from(shellWord(showBytes(bytes)).bytes)).toEqual(bytes);
+  expect(Buffer.from(keyBytesOf(showBytes(bytes), { escapes: true }))).toEqual(bytes);
 });
 
 test('a word quoted for completion parses back to the same bytes', () => {

@@ -5,10 +5,6 @@ import { parseCommand } from '../src/command-table.ts';
 import type { ParsedCommand } from '../src/command.ts';
 import { shellWord } from '../src/text/words.ts';
 
-test('\\xHH is the only escape in a shell argument', () => {
-  expect(Buffer.from(shellWord('a "b" \\n \\x00').bytes).toString()).toBe('a "b" \\n \0');
-});
-
 const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();
 const fromShell = (...words: string[]): ParsedCommand => parseCommand(words.map(shellWord));
 const fromLine = (line: string): ParsedCommand => parseCommand(new CommandReader().push(line)?.[0] ?? []);
@@ -31,20 +27,18 @@ test('double quotes after "--" work as in a shell, and the next command has esca
   expect(text(new CommandReader().push(String.raw`get -- a; get \x41`)?.[1]?.[1]?.bytes)).toBe('A');
 });
 
-test('a JSON argument is kept verbatim', () => {
+test('an argument has no escapes', () => {
   fc.assert(
-    fc.property(tricky, (value) => {
-      for (const json of [value, [value], { value }].map((each) => JSON.stringify(each))) {
-        expect(valueOf(fromShell('put', 'k', json))).toBe(json);
-      }
+    fc.property(tricky, (text) => {
+      expect(valueOf(fromShell('put', 'k', `v${text}`))).toBe(`v${text}`);
     }),
     { seed: 1 },
   );
 });
 
-test('--from=KEY decodes escapes and quotes after the "="', () => {
+test('--from=KEY has escapes and quotes after the "=" only in a line', () => {
   const from = (command: ParsedCommand): string => text(command.name === 'scan' ? command.range.from : undefined);
-  expect(from(fromShell('scan', '--from=ö\\x41'))).toBe('öA');
+  expect(from(fromShell('scan', '--from=ö\\x41'))).toBe('ö\\x41');
   expect(from(fromLine('scan --from=ö\\x41'))).toBe('öA');
   expect(from(fromLine('scan --from="a b"'))).toBe('a b');
 });

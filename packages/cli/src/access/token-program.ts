@@ -10,6 +10,8 @@ import { Option } from 'commander';
 import type { Role, TokenInfo } from '@kvorum/client';
 import { writeNewFile } from '@kvorum/client/new-file';
 import { KvorumError, roles } from '@kvorum/common';
+import type { EscapesFlag } from '../arguments/escapes-flag.ts';
+import { escapesOption, keyBytesOf } from '../arguments/escapes-flag.ts';
 import type { RunAction } from '../cluster/admin-program.ts';
 import { runAdminProgram } from '../cluster/admin-program.ts';
 import type { ClusterCommandContext } from '../cluster/run-command.ts';
@@ -21,7 +23,7 @@ import { parsePath } from '../arguments/security-flags.ts';
 import { showBytes } from '../text/show-bytes.ts';
 import type { Paint } from '../text/style.ts';
 import { titled } from '../text/table.ts';
-import { shellWord, UsageError } from '../text/words.ts';
+import { UsageError } from '../text/words.ts';
 import { parseExpiry } from './expiry.ts';
 import { FIRST_ADMIN, FIRST_ADMIN_ADVICE } from './token-report.ts';
 import { urlOfToken } from './token-url.ts';
@@ -59,9 +61,10 @@ function addCommands(program: Command, run: RunAction): void {
     .addOption(new Option('--role <ROLE>', 'the rights of the token').choices(roles).makeOptionMandatory())
     .option(
       '--prefix <PREFIX>',
-      'limit a reader or writer to keys with this prefix; repeatable; \\xHH is a byte (default: all keys)',
-      (text, before: Uint8Array[] = []) => [...before, shellWord(text).bytes],
+      'limit a reader or writer to keys with this prefix; repeatable (default: all keys)',
+      (text, before: string[] = []) => [...before, text],
     )
+    .addOption(escapesOption())
     .option('--allow-overlap', 'allow a prefix that ends in a letter or a digit; user1 then also grants user12')
     .option(
       '--expires <WHEN>',
@@ -96,9 +99,9 @@ function addCommands(program: Command, run: RunAction): void {
     );
 }
 
-interface CreateFlags {
+interface CreateFlags extends EscapesFlag {
   readonly role: Role;
-  readonly prefix?: readonly Uint8Array[];
+  readonly prefix?: readonly string[];
   readonly allowOverlap?: boolean;
   readonly expires?: number;
   readonly url?: boolean;
@@ -107,7 +110,8 @@ interface CreateFlags {
 
 export async function createToken(context: ClusterCommandContext, name: string, flags: CreateFlags): Promise<Report> {
   const { client, output, isJson, signal } = context;
-  const { role, prefix: prefixes, allowOverlap, expires: expiresAtMs } = flags;
+  const { role, allowOverlap, expires: expiresAtMs } = flags;
+  const prefixes = flags.prefix?.map((prefix) => keyBytesOf(prefix, flags));
   const file = flags.output === '-' ? undefined : flags.output;
   if (file !== undefined && exists(file)) throw new UsageError(`${file} exists already; name a new file`);
   const { token, ...info } = await client.tokens.create(
@@ -207,7 +211,7 @@ function showTime(atMs: number): string {
   return `${new Date(atMs).toJSON()}`.replace(/\.\d+Z$/, 'Z');
 }
 
-/** Each prefix is written as `--prefix` takes it. */
+/** Each prefix is written as `--prefix` takes it with `--escapes`. */
 function tokenToJson({ name, role, prefixes, createdAtMs, expiresAtMs }: TokenInfo): Record<string, unknown> {
   return { name, role, prefixes: prefixes.map(showBytes), createdAtMs, expiresAtMs: expiresAtMs ?? null };
 }

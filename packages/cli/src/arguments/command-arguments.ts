@@ -8,7 +8,7 @@ import { didYouMean } from '../text/did-you-mean.ts';
 import { explainOperands } from '../text/hints.ts';
 import { shortFlagHint } from './short-flag-hint.ts';
 import type { Word } from '../text/words.ts';
-import { shellWord, UsageError, verbatim, withoutPrefix } from '../text/words.ts';
+import { shellWord, UsageError, withoutPrefix } from '../text/words.ts';
 
 export type Flags = ReadonlyMap<string, Word>;
 
@@ -55,7 +55,7 @@ export function splitFlags(spec: CommandSpec, words: readonly Word[]): Given {
   for (let i = 0; i < words.length; i += 1) {
     const word = words[i] as Word;
     if (!word.literal && word.text === '--') {
-      const rest = words.slice(i + 1).map(verbatim);
+      const rest = words.slice(i + 1).map((each) => ({ ...each, literal: true }));
       return { spec, operands: [...operands, ...rest], flags, flagValues, verbatimFrom: operands.length };
     }
     if (word.literal || !word.text.startsWith('--')) {

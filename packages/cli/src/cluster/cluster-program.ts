@@ -4,6 +4,7 @@
 import type { Command } from 'commander';
 import { Argument, InvalidArgumentError } from 'commander';
 import type { ChangeRequest } from '@kvorum/client';
+import { escapesOption } from '../arguments/escapes-flag.ts';
 import type { RunAction } from './admin-program.ts';
 import { runAdminProgram } from './admin-program.ts';
 import { runCanStop } from './can-stop-command.ts';
@@ -129,8 +130,9 @@ function addCommands(program: Command, run: RunAction): void {
   defineQuota(withChangeFlags(program.command('quota').alias('quotas')), run);
   changeCommand('purge', '"purge history" drops past changes, and erases their values from all files')
     .addArgument(new Argument('<WHAT>', 'what to purge').choices(['history']))
-    .argument('[KEY]', 'only the changes of this key; \\xHH is a byte')
+    .argument('[KEY]', 'only the changes of this key')
     .option('--prefix', 'take KEY as a prefix')
+    .addOption(escapesOption())
     .option('--wait', 'wait for the erasure, and exit with status 3 if a node still has the values (default)')
     .option('--no-wait', 'return before the nodes have erased the values from their files')
     .action((_what: string, key: string | undefined, flags: PurgeFlags) =>

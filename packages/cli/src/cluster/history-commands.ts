@@ -8,6 +8,8 @@ import { encodeUtf8, KvorumError, nodeName, showDuration } from '@kvorum/common'
 import { showSize } from '@kvorum/common/internal';
 import { HISTORY_AGE_MS_MAX, HISTORY_AGE_MS_MIN, HISTORY_BYTES_MAX, HISTORY_BYTES_MIN } from '@kvorum/common/internal';
 import { parseDuration } from '../arguments/duration.ts';
+import type { EscapesFlag } from '../arguments/escapes-flag.ts';
+import { keyBytesOf } from '../arguments/escapes-flag.ts';
 import { exitStatus } from '../process/exit-status.ts';
 import type { Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
@@ -21,7 +23,7 @@ import { DRY_RUN, showPlan } from './change-commands.ts';
 import { confirmChange } from './confirm.ts';
 import type { ClusterCommandContext } from './run-command.ts';
 
-export interface HistoryFlags extends ChangeFlags {
+export interface HistoryFlags extends ChangeFlags, EscapesFlag {
   readonly state?: 'on' | 'off' | undefined;
   readonly age?: string;
   readonly size?: string;
@@ -30,7 +32,7 @@ export interface HistoryFlags extends ChangeFlags {
   readonly exclude?: readonly string[] | false;
 }
 
-export interface PurgeFlags extends ChangeFlags {
+export interface PurgeFlags extends ChangeFlags, EscapesFlag {
   readonly key?: string | undefined;
   /** Whether `key` is a prefix. */
   readonly prefix?: boolean;
@@ -44,9 +46,10 @@ const ageRange = { minMs: HISTORY_AGE_MS_MIN, maxMs: HISTORY_AGE_MS_MAX };
 
 const NOT_UNIFORM = 'the partitions have different settings, because a change was interrupted; repeat that change';
 
-export function parseHistoryChange({ state, age, size, keepPrevious, exclude }: HistoryFlags): HistoryChange {
+export function parseHistoryChange(flags: HistoryFlags): HistoryChange {
+  const { state, age, size, keepPrevious, exclude } = flags;
   const prefixesOf = (list: HistoryFlags['exclude']) =>
-    list === false ? [] : list?.map((text) => shellWord(text).bytes);
+    list === false ? [] : list?.map((text) => keyBytesOf(text, flags));
   return {
     enabled: state && state === 'on',
     ageMs: age === undefined ? undefined : parseDuration('--age', shellWord(age), ageRange),
@@ -109,9 +112,10 @@ export async function runPurgeHistory(context: ClusterCommandContext, flags: Pur
 /**
  * Returns what the flags select for a purge, and its name in messages. The subject is undefined for the whole history.
  */
-function purgeTarget({ key, prefix }: PurgeFlags): { selection: PurgeOptions; subject?: string } {
+function purgeTarget(flags: PurgeFlags): { selection: PurgeOptions; subject?: string } {
+  const { key, prefix } = flags;
   if (key === undefined && !prefix) return { selection: {} };
-  const { bytes } = shellWord(key ?? '');
+  const bytes = keyBytesOf(key ?? '', flags);
   // An unset shell variable must not widen the purge.
   if (bytes.length === 0)
     throw new KvorumError('bad-request', 'the key or prefix is empty; omit it to purge the whole history');

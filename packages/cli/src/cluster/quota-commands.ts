@@ -6,7 +6,7 @@ import { changedQuotas, filledShareOf, showSize } from '@kvorum/common/internal'
 import { wholeNumber } from '../arguments/command-arguments.ts';
 import type { Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
-import { showBytes, textOf } from '../text/show-bytes.ts';
+import { showBytes } from '../text/show-bytes.ts';
 import { parseSize } from '../arguments/size.ts';
 import { alignColumns } from '../text/table.ts';
 import { shellWord, UsageError } from '../text/words.ts';
@@ -31,7 +31,8 @@ export async function runSetQuota(
   flags: QuotaFlags,
 ): Promise<Report> {
   const { dryRun = false } = flags;
-  const [prefix, limits] = [parsePrefix(flags.prefix), parseLimits(flags)];
+  const { prefix } = flags;
+  const limits = parseLimits(flags);
   const report = (quotas: readonly QuotaUsage[], ...first: string[]): Report => ({
     json: { command: 'set quota', dryRun, quotas },
     lines: [...first, ...quotaLines(quotas)],
@@ -83,12 +84,6 @@ function warningOf(quotas: readonly QuotaUsage[]): string | undefined {
     return 'a partition has not answered or is still counting, so the use may be higher';
   const pattern = quotas.find(({ prefix, keys }) => keys === 0 && prefix.endsWith('*'));
   return pattern && `"${showPrefix(pattern.prefix)}" is a prefix, not a pattern; set the quota without "*"`;
-}
-
-function parsePrefix(given: string | undefined): string | undefined {
-  const prefix = given && textOf(shellWord(given).bytes);
-  if (given !== undefined && prefix === undefined) throw new UsageError('the prefix of a quota must be UTF-8 text');
-  return prefix;
 }
 
 /** Parses a quota's flags. Returns undefined for no change, and null for a removal. */

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { Argument, InvalidArgumentError } from 'commander';
 import { readSize } from '@kvorum/common/internal';
+import { escapesOption } from '../arguments/escapes-flag.ts';
 import type { RunAction } from './admin-program.ts';
 import { runSetBackupInterval } from './backup-interval-command.ts';
 import type { ChangeFlags } from './change-commands.ts';
@@ -43,16 +44,17 @@ export function defineHistory(command: Command, run: RunAction): void {
     .option('--size <SIZE>', 'the size for all partitions together, such as 512M, 4GiB or 10GB (initially 1GiB)')
     .option(
       '--keep-previous <PREFIX>',
-      'under this prefix, a Redis collection stays one value up to 1MiB, so that it can be reverted; repeatable; replaces the list; \\xHH is a byte',
+      'under this prefix, a Redis collection stays one value up to 1MiB, so that it can be reverted; repeatable; replaces the list',
       (text, before?: string[] | false) => [...(before || []), text],
     )
     .option('--no-keep-previous', 'clear the list of those prefixes')
     .option(
       '--exclude <PREFIX>',
-      'record no changes under this prefix; repeatable; replaces the list; \\xHH is a byte',
+      'record no changes under this prefix; repeatable; replaces the list',
       (text, before?: string[] | false) => [...(before || []), text],
     )
     .option('--no-exclude', 'clear the list of excluded prefixes')
+    .addOption(escapesOption())
     .action((state: HistoryFlags['state'], flags: HistoryFlags) =>
       run((context) => runSetHistory(context, { ...command.optsWithGlobals<ChangeFlags>(), ...flags, state }), REPEAT),
     );

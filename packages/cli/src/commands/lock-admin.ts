@@ -3,14 +3,17 @@
  * "list".
  */
 import type { Client, LockHolderInfo, LockInfo, RequestOptions } from '@kvorum/client';
+import { hideTokens } from '@kvorum/client';
 import { PAGE_KEYS_MAX, showDuration } from '@kvorum/common';
 import type { Given } from '../arguments/command-arguments.ts';
 import { numberFlag } from '../arguments/command-arguments.ts';
 import { sections } from '../arguments/command-spec.ts';
+import type { CommandContext } from '../command.ts';
 import { defineCommand, layoutOf } from '../command.ts';
 import { ownDetail, unknownOutcome } from '../explain-error.ts';
 import type { Report } from '../output/report.ts';
 import { negativeAnswer } from '../output/report.ts';
+import { copyableCommand } from '../text/copyable-command.ts';
 import { bytesToJson, showBytes } from '../text/show-bytes.ts';
 import { alignColumns } from '../text/table.ts';
 import { escapeControls } from '../text/terminal-text.ts';
@@ -47,7 +50,7 @@ export const locks = defineCommand({
     const { client, signal, timeoutMs } = context;
     await layoutOf(context);
     const call = { signal, timeoutMs };
-    return args.action === 'list' ? list(client, args, call) : breakLock(client, args, call);
+    return args.action === 'list' ? list(context, args, call) : breakLock(client, args, call);
   },
 });
 
@@ -82,10 +85,14 @@ function parseLocks({ operands: [first, operand, extra], flags }: Given): ListCo
   return { action, lockName: operand.bytes, token: numberFlag(flags, '--fencing-token', 1) };
 }
 
-async function list(client: Client, { prefix, limit, cursor }: ListCommand, call: RequestOptions): Promise<Report> {
+async function list(
+  context: CommandContext,
+  { prefix, limit, cursor }: ListCommand,
+  call: RequestOptions,
+): Promise<Report> {
   const locks: LockInfo[] = [];
   do {
-    const page = await client.locks.list({
+    const page = await context.client.locks.list({
       ...call,
       prefix,
       cursor,
@@ -102,8 +109,9 @@ async function list(client: Client, { prefix, limit, cursor }: ListCommand, call
   };
   const head = ['NAME', 'TOKEN', 'LEASE', 'AGE', 'WAITING', 'LABEL', 'VALUE'];
   const lines = locks.length === 0 ? [] : alignColumns([head, ...locks.flatMap(rowsOf)]);
-  const notices = cursor === undefined ? [] : [`more locks follow; continue with --cursor "${showBytes(cursor)}"`];
-  return { json, lines, notices };
+  if (cursor === undefined) return { json, lines };
+  const next = ['locks', 'list', ...(prefix ? [prefix] : []), '--limit', String(limit), '--cursor', cursor];
+  return { json, lines, notices: [`more locks follow; continue with: ${hideTokens(copyableCommand(next, context))}`] };
 }
 
 async function breakLock(client: Client, { lockName, token }: BreakCommand, call: RequestOptions): Promise<Report> {

@@ -12,7 +12,8 @@ import { connect, defineCommand } from '../command.ts';
 import { patternHint } from '../text/hints.ts';
 import type { Message, Report } from '../output/report.ts';
 import { negativeAnswer, notFound } from '../output/report.ts';
-import { bytesToJson, showBytes, showEntry } from '../text/show-bytes.ts';
+import { bytesToJson, showBytes, showEntry, textOf } from '../text/show-bytes.ts';
+import { isTerminal } from '../text/style.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
 import { showValue, valueToJson } from '../text/show-value.ts';
@@ -57,14 +58,20 @@ const get = defineCommand({
     ...readFlags,
   ],
   example: 'get city',
-  details: ['Non-printable bytes are shown as \\xHH. Exit status 3 if the key does not exist.'],
+  details: [
+    'On a terminal, non-printable bytes are shown as \\xHH. A file or pipe gets the exact bytes and a newline.',
+    'Exit status 3 if the key does not exist.',
+  ],
   parse: ({ flags }, key) => ({ key, raw: flags.has('--raw'), ...parseConsistency(flags) }),
   async run(args, context) {
     const key = args.key.bytes;
     const found = await context.client.get(key, await readOptions(args, context));
     const json = { command: 'get', ...entryToJson(key, found) };
     if (found === undefined) return { key, json, ...notFound };
-    return args.raw ? { key, json, bytes: found.value } : { key, json, lines: [showBytes(found.value)] };
+    if (args.raw) return { key, json, bytes: found.value };
+    const isOnScreen = context.keyboard !== undefined || isTerminal(context.output.data);
+    if (isOnScreen) return { key, json, lines: [showBytes(found.value)] };
+    return { key, json, bytes: Buffer.concat([found.value, Buffer.from('\n')]) };
   },
   step({ key, raw, level, fallback }, atomic) {
     if (raw || level !== undefined || fallback !== undefined)
@@ -223,7 +230,9 @@ async function list(listing: Listing, context: CommandContext): Promise<Report> 
         : { lines: [name === 'keys' ? showBytes(key) : `${showBytes(key)}\t${showValue(entry)}`] };
     }
     if (skipped !== undefined)
-      yield { warning: `the keys of indexes are omitted; to list them, use a prefix such as '${showBytes(skipped)}'` };
+      yield {
+        warning: `the keys of indexes are omitted; to list them, use a prefix such as '${textOf(skipped) ?? showBytes(skipped)}'`,
+      };
     else if (isEmpty) yield { warning: patternHint(name, range.prefix) };
   }
   return { stream: stream() };

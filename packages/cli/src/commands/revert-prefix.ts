@@ -17,7 +17,7 @@ import { connect, connectOnce } from '../command.ts';
 import { exitStatus } from '../process/exit-status.ts';
 import { ownDetail } from '../explain-error.ts';
 import { patternHint } from '../text/hints.ts';
-import { shellLineOf } from '../writes/write-once.ts';
+import { copyableCommand } from '../text/copyable-command.ts';
 import type { Message, Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
 import { bytesToJson, showBytes } from '../text/show-bytes.ts';
@@ -214,11 +214,7 @@ function summaryJson(prefix: Uint8Array, result: RevertPrefixResult, preview: bo
   };
 }
 
-/** Returns a `revert --prefix` command to copy. Every byte that a shell or the prompt could misread is an escape. */
+/** Returns a `revert --prefix` command to copy. */
 function commandOf(prefix: Uint8Array, goal: readonly string[], context: CommandContext): string {
-  const word = Buffer.from(prefix)
-    .toString('latin1')
-    .replaceAll(/^-|[^\w/.:-]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
-  const words = ['revert', '--prefix', word === '' ? '--all' : word, ...goal];
-  return context.keyboard === undefined ? hideTokens(shellLineOf(words, context)) : words.join(' ');
+  return hideTokens(copyableCommand(['revert', '--prefix', prefix.length === 0 ? '--all' : prefix, ...goal], context));
 }

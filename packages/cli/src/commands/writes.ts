@@ -35,18 +35,16 @@ const text = (name: string): ArgumentSpec => ({ name, kind: 'value' });
 
 /** Every escape; `kvorum client --help` shows these lines too. */
 export const escapeNotes = [
-  'Escapes in keys and values; any other backslash stands for itself:',
-  '  in an argument    \\xHH is a byte. An argument that is valid JSON has no escapes.',
-  '  at the prompt, in scripts and with -e:',
-  '    without quotes  \\xHH is a byte; \\\\ \\" \\\' \\; \\# and "\\ " are the second character',
-  '    "..."           \\xHH is a byte; \\\\ \\" \\\' are the second character; \\n \\r \\t are line feed, carriage return, tab',
-  "    '...' and JSON  no escapes: write Windows paths and patterns as 'C:\\new\\table'",
-  '  after "--"        no escapes, flags, @FILE or "-"; only \\\\ and \\" remain inside "...", as in a shell',
+  'An argument has no escapes. The prompt, scripts, -e and the STEPs of txn have these; other backslashes stay:',
+  '  without quotes  \\xHH is a byte; \\\\ \\" \\\' \\; \\# and "\\ " are the second character',
+  '  "..."           \\xHH is a byte; \\\\ \\" \\\' are the second character; \\n \\r \\t are line feed, carriage return, tab',
+  "  '...' and JSON  no escapes: write Windows paths and patterns as 'C:\\new\\table'",
+  '  after "--"      no escapes, flags, @FILE or "-"; only \\\\ and \\" remain inside "...", as in a shell',
 ];
 
 const valueNotes = [
-  '@FILE reads the value from a file ("~" is the home directory), "-" from standard input (only for a command given as',
-  'arguments). Quotes preserve spaces and JSON is stored verbatim. A quote or JSON left open at the end of a line continues',
+  '@FILE reads the value from a file ("~" is the home directory), "-" from standard input (only with -e or as an',
+  'argument). Quotes preserve spaces and JSON is stored verbatim. A quote or JSON left open at the end of a line continues',
   'on the next line, so a value can span several lines.',
   '',
   ...escapeNotes,

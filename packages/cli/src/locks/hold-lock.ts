@@ -11,7 +11,7 @@ import type { CommandContext } from '../command.ts';
 import { connectOnce, isWritten } from '../command.ts';
 import { exitStatus } from '../process/exit-status.ts';
 import type { Report } from '../output/report.ts';
-import { bytesToJson, showBytes } from '../text/show-bytes.ts';
+import { bytesToJson, showBytes, textOf } from '../text/show-bytes.ts';
 import { withSpinner } from '../output/spinner.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import type { Word } from '../text/words.ts';
@@ -97,7 +97,7 @@ async function hold(held: HeldLock, command: HoldCommand, context: CommandContex
   const stop = AbortSignal.any([signal, held.signal]);
   let status: number = exitStatus.interrupted;
   if (hasProgram && !held.signal.aborted) {
-    const env = { ...output.env, KVORUM_LOCK_NAME: showBytes(command.lockName), KVORUM_FENCING_TOKEN: String(token) };
+    const env = { ...output.env, KVORUM_LOCK_NAME: variableOf(command.lockName), KVORUM_FENCING_TOKEN: String(token) };
     status = await runProgram(program, {
       env,
       input,
@@ -141,4 +141,9 @@ function titleOf({ name, lockName }: HoldCommand): string {
 
 function eventOf({ name, lockName }: HoldCommand, event: string): object {
   return { command: name, ...bytesToJson('name', lockName), event };
+}
+
+/** The name as an argument takes it. A name that no variable can hold is escaped, for use with -e. */
+function variableOf(lockName: Uint8Array): string {
+  return (lockName.includes(0) ? undefined : textOf(lockName)) ?? showBytes(lockName);
 }

@@ -11,7 +11,7 @@ export function explainAlteredArguments(argv: readonly string[]): string | undef
   if (altered === -1 || wasGivenUtf8()) return undefined;
   return (
     `argument ${altered + 1} is not UTF-8, or has U+FFFD in place of such bytes; ` +
-    'in a key or value, write them as \\xHH, or pass the value as @FILE'
+    'in a key or value, write them as \\xHH with -e, or pass the value as @FILE'
   );
 }
 

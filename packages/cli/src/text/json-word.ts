@@ -42,7 +42,3 @@ export function jsonTrouble(text: string): string | undefined {
     return (error as Error).message;
   }
 }
-
-export function isJson(text: string): boolean {
-  return jsonTrouble(text) === undefined;
-}

@@ -1,7 +1,7 @@
 /**
  * Keys and values for people: text as it is, everything that does not print as \xHH of its bytes. What is shown can be
  * typed back in double quotes: backslashes that would read as an escape, or as part of one, are shown as \x5c. So text
- * with an escape in it is never valid JSON, which is taken as it stands.
+ * with an escape in it is never valid JSON, which a script takes as it stands.
  */
 import { decodeUtf8, encodeUtf8 } from '@kvorum/common';
 import { tryDecode } from '@kvorum/common/internal';

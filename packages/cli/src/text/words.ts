@@ -2,7 +2,6 @@
  * The words of a command, and what the shell has already split.
  */
 import { encodeUtf8 } from '@kvorum/common';
-import { isJson } from './json-word.ts';
 
 export interface Word {
   readonly bytes: Uint8Array;
@@ -10,7 +9,7 @@ export interface Word {
   readonly text: string;
   /** Quoted or after "--": neither a flag nor @FILE nor "-". */
   readonly literal: boolean;
-  /** Split off by a shell, or typed as an answer: `text` is exactly what was given, with its escapes. */
+  /** Split off by a shell, or typed as an answer: `text` is exactly what was given. */
   readonly argument?: true;
   /** The flag's name, if the word is literal only because of quotes after a "=": --ttl="5s". */
   readonly quotedFlag?: string;
@@ -21,43 +20,14 @@ export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
-/** A word the shell has split off, or that was typed as an answer: only \xHH is special, and not in JSON. */
+/** A word that the shell has split off, or that was typed as an answer. It has no escapes. */
 export function shellWord(text: string): Word {
-  const bytes = text.includes('\\x') && !isJson(text) ? decodeHexEscapes(text) : encodeUtf8(text);
-  return { bytes, text, literal: text === '', argument: true };
-}
-
-/** A word after "--". The reader of lines has left its escapes alone already. */
-export function verbatim(word: Word): Word {
-  return { ...word, bytes: word.argument ? encodeUtf8(word.text) : word.bytes, literal: true };
+  return { bytes: encodeUtf8(text), text, literal: text === '', argument: true };
 }
 
 /** What follows an ASCII prefix, such as the "--from=" of a flag or the "@" of a file. */
 export function withoutPrefix(word: Word, prefix: string): Word {
-  const text = word.text.slice(prefix.length);
-  return word.argument ? shellWord(text) : { ...word, text, bytes: word.bytes.subarray(prefix.length) };
-}
-
-function decodeHexEscapes(argument: string): Uint8Array {
-  const bytes: number[] = [];
-  let at = 0;
-  while (at < argument.length) {
-    const byte = hexEscape(argument, at);
-    if (byte === undefined) {
-      const end = nextBackslash(argument, at + 1);
-      for (const value of encodeUtf8(argument.slice(at, end))) bytes.push(value);
-      at = end;
-    } else {
-      bytes.push(byte);
-      at += 4;
-    }
-  }
-  return Uint8Array.from(bytes);
-}
-
-function nextBackslash(text: string, from: number): number {
-  const found = text.indexOf('\\', from);
-  return found === -1 ? text.length : found;
+  return { ...word, text: word.text.slice(prefix.length), bytes: word.bytes.subarray(prefix.length) };
 }
 
 /** The byte that \xHH at `at` stands for. */

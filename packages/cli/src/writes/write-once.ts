@@ -8,16 +8,16 @@ import type { CallOptions, IdempotencyOptions } from '@kvorum/client';
 import { createIdempotencyKey, DEFAULT_TIMEOUT_MS, hideTokens, idempotencyKeyFrom, KvorumError } from '@kvorum/client';
 import { accessTokenOf, hasLog, idempotencyKeyExpiryMs, isDatedKey } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
-import { formatAddress, showDuration } from '@kvorum/common';
+import { encodeUtf8, showDuration } from '@kvorum/common';
 import type { CommandContext } from '../command.ts';
 import { connect, layoutOf } from '../command.ts';
 import { idempotencyFlag } from '../arguments/write-flags.ts';
 import { exitStatus, statusOfError } from '../process/exit-status.ts';
 import { UnknownWrite } from '../explain-error.ts';
-import { quoteForShell } from '../text/shell-quoting.ts';
+import { copyableCommand } from '../text/copyable-command.ts';
 import { UsageError } from '../text/words.ts';
 import type { WriteRequest } from './write-request.ts';
-import { argumentsOf, checksumOf, promptLineOf, readsInput } from './write-request.ts';
+import { checksumOf, readsInput, wordsOf } from './write-request.ts';
 
 /**
  * Matches a printed idempotency key. It ends with a checksum, because the cluster cannot compare a repeat with an
@@ -117,20 +117,13 @@ function withRepeat(error: KvorumError, request: WriteRequest, context: CommandC
   });
 }
 
-/** The line that runs a command in a shell, on this session's cluster. It may contain a token. */
-export function shellLineOf(words: readonly string[], { program, client }: CommandContext): string {
-  const start = program ?? ['kvorum', 'client', '-s', quoteForShell(client.servers.map(formatAddress).join(','))];
-  return [...start, ...words.map(quoteForShell)].join(' ');
-}
-
 function commandOf(request: WriteRequest, context: CommandContext, key: string): string {
-  const { values, isJson, timeoutMs, keyboard } = context;
+  const { values, isJson, timeoutMs } = context;
   const flags = [
     ...(isJson ? ['--json'] : []),
     ...(timeoutMs > DEFAULT_TIMEOUT_MS ? ['--timeout', String(timeoutMs)] : []),
     idempotencyFlag.name,
-    key,
+    encodeUtf8(key),
   ];
-  if (keyboard !== undefined) return [promptLineOf(request, values), ...flags.map(quoteForShell)].join(' ');
-  return shellLineOf([...argumentsOf(request, values), ...flags], context);
+  return copyableCommand([...wordsOf(request, values), ...flags], context);
 }

@@ -1,16 +1,15 @@
 /**
- * A write as the user gave it: its checksum, and its text for a shell or the prompt. Stateless.
+ * A write as the user gave it: its checksum, and the words that repeat it. Stateless.
  *
- * Invariant: parsing either text yields the same bytes, and so the same checksum.
+ * Invariant: parsing those words yields the same bytes, and so the same checksum.
  */
 import { digestOf } from '@kvorum/client/internal';
 import { encodeUtf8 } from '@kvorum/common';
 import type { Given } from '../arguments/command-arguments.ts';
 import { idempotencyFlag } from '../arguments/write-flags.ts';
-import { showBytes } from '../text/show-bytes.ts';
-import { hexEscapes } from '../text/terminal-text.ts';
 import type { ValueSource } from '../input/value-source.ts';
-import { PLAIN } from '../text/shell-quoting.ts';
+import type { CopyableWord } from '../text/copyable-command.ts';
+import { lineOf } from '../text/copyable-command.ts';
 import type { Word } from '../text/words.ts';
 
 export interface WriteRequest {
@@ -23,8 +22,6 @@ export interface WriteRequest {
 type Part = string | Word;
 
 const CHECKSUM_BYTES = 4;
-/** Matches a word that means a flag, a file or standard input, unless it is quoted or escaped. */
-const SPECIAL = /^(?:--|@|-$)/;
 
 /**
  * Returns a write's checksum, which covers the contents of files and standard input, and the `scope` in which the key
@@ -43,17 +40,11 @@ export function readsInput(request: WriteRequest, values: ValueSource): boolean 
     .some((part) => typeof part !== 'string' && values.originOf(part)?.source === '-');
 }
 
-/** The arguments of `kvorum client`, not yet quoted for a shell. */
-export function argumentsOf(request: WriteRequest, values: ValueSource): string[] {
-  const [head = [], ...steps] = commandsOf(request);
-  const argument = (part: Part): string =>
-    typeof part === 'string' ? part : (values.originOf(part)?.source ?? escaped(part.bytes));
-  return [...head.map(argument), ...steps.map((step) => lineOf(step, values))];
-}
-
-export function promptLineOf(request: WriteRequest, values: ValueSource): string {
-  const [head = '', ...steps] = commandsOf(request).map((parts) => lineOf(parts, values));
-  return [head, ...steps.map((step) => lineWord(encodeUtf8(step)))].join(' ');
+/** The words that repeat the write. Each step of a transaction is one word. */
+export function wordsOf(request: WriteRequest, values: ValueSource): CopyableWord[] {
+  const wordOf = (part: Part) => (typeof part === 'string' ? part : (values.originOf(part)?.source ?? part.bytes));
+  const [head = [], ...steps] = commandsOf(request).map((parts) => parts.map(wordOf));
+  return [...head, ...steps.map((step) => encodeUtf8(lineOf(step)))];
 }
 
 function commandsOf({ given, steps }: WriteRequest): Part[][] {
@@ -68,24 +59,4 @@ function partsOf({ spec, operands, flags }: Given): Part[] {
     return flag.value === undefined ? [flag.name] : [flag.name, word];
   });
   return [spec.name, ...operands, ...flagParts];
-}
-
-function lineOf(parts: readonly Part[], values: ValueSource): string {
-  const word = (part: Part): string => {
-    if (typeof part === 'string') return part;
-    // A quoted word is never a file.
-    return values.originOf(part)?.source.replaceAll(/[^\w@.:/-]/gu, hexEscapes) ?? lineWord(part.bytes);
-  };
-  return parts.map(word).join(' ');
-}
-
-function lineWord(bytes: Uint8Array): string {
-  const text = escaped(bytes);
-  return PLAIN.test(text) ? text : `"${text.replaceAll(/"|\\(?!x[\da-f]{2})/g, '\\$&')}"`;
-}
-
-/** Escapes bytes as a word. That includes U+FFFD, for which an argument would be refused as not UTF-8. */
-function escaped(bytes: Uint8Array): string {
-  const text = showBytes(bytes).replaceAll('\ufffd', hexEscapes);
-  return SPECIAL.test(text) ? hexEscapes(text.charAt(0)) + text.slice(1) : text;
 }
