@@ -66,7 +66,7 @@ export function chooseReader(head: string, options: InputOptions): Choice {
     throw new BadInput(lineAt(head, head.indexOf(stray)), `${quote(stray)} is not JSON; delete this line`);
   const layout = findLayout(head, options);
   const plain = layout.delimiter === '\t' ? 'tsv' : 'csv';
-  return { known: format, plain, warnings, open: (onRecord) => tableReader(layout, head, onRecord) };
+  return { known: format, plain, warnings, open: (onRecord) => tableReader(layout, head, options, onRecord) };
 }
 
 function chooseJson(head: string, { format }: InputOptions): Choice {

@@ -55,7 +55,7 @@ export const optionalFields = ['keyEncoding', 'encoding', 'ttlMs', 'ttlSeconds',
 
 const NAMES_A_LIFETIME = /^(?:ttl|expir|lease)/i;
 
-/** Returns an omission for each ignored column or member that would have limited the life of its keys. */
+/** Returns an omission for each ignored member that would have limited the life of its keys. */
 export function lostLifetimes(ignored: readonly string[]): string[] {
   return ignored
     .filter((name) => NAMES_A_LIFETIME.test(name))

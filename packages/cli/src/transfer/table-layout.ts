@@ -1,12 +1,14 @@
 /**
  * Finds the delimiter, the header and the columns of a CSV or TSV file in its first lines. What is ambiguous is
  * refused.
+ *
+ * Invariant: only a title and the header are skipped silently. A title is a line with at most one filled cell.
  */
 import Papa from 'papaparse';
 import { pluralize } from '@kvorum/common/internal';
 import type { InputOptions } from './options.ts';
 import type { Fields, Findings } from './entry.ts';
-import { BadInput, lostLifetimes, optionalFields, quote, quoteAll } from './entry.ts';
+import { BadInput, optionalFields, quote, quoteAll } from './entry.ts';
 
 export interface TableLayout extends Findings {
   readonly delimiter: string;
@@ -53,8 +55,7 @@ export function findLayout(head: string, options: InputOptions): TableLayout {
   }
   const isChosen = options.keyColumn !== undefined || options.valueColumn !== undefined;
   if (noHeader) return withoutHeader(first, lines, options, []);
-  // A spreadsheet pads a title with empty cells.
-  const start = table.findIndex(({ cells }) => cells.filter((cell) => cell.trim() !== '').length > 1);
+  const start = table.findIndex((row) => !isTitle(row));
   const top = table[start] ?? first;
   if (!isChosen && top.cells.length === 2 && !looksLikeHeader(top, table[start + 1]))
     return withoutHeader(first, lines, options, [
@@ -103,7 +104,12 @@ function tableRows(head: string, lines: readonly Line[], delimiters: readonly st
   return best.rows;
 }
 
-/** Both cells are words, and the first is not one of a series such as k1, k2. */
+/** A spreadsheet pads a title with empty cells. */
+function isTitle({ cells }: Row): boolean {
+  return cells.filter((cell) => cell.trim() !== '').length <= 1;
+}
+
+/** All cells are words, and the first is not one of a series such as k1, k2. */
 function looksLikeHeader({ cells }: Row, next: Row | undefined): boolean {
   const shape = (cell = ''): string => cell.replaceAll(/\d+/g, '0');
   return cells.every((cell) => /^\s*\p{L}[\p{L}\p{N}_ ()-]*$/u.test(cell)) && shape(cells[0]) !== shape(next?.cells[0]);
@@ -145,19 +151,26 @@ function withHeader(head: string, row: Row, lines: readonly Line[], options: Inp
     const index = find(field);
     if (index !== undefined && index !== key && index !== value) columns.push([field, index]);
   }
-  const ignored = header.filter((name, index) => name !== '' && columns.every(([, used]) => used !== index));
-  const above = lines.filter((each) => each.line < line).length;
+  const lost = lines.filter((each) => each.line < line && !isTitle(split(head, each, delimiter)));
   const isGuessed = [options.keyColumn ?? 'key', options.valueColumn ?? 'value'].every(
     (column) => isNumber(column) || find(column) === undefined,
   );
   const isChosen = options.keyColumn !== undefined || options.valueColumn !== undefined;
   const assumed = quote(header[missing === 'key' ? key : value] ?? '');
-  const warnings = [
-    ...(missing && !isChosen ? [`no column is named "${missing}", so the ${missing}s are taken from ${assumed}`] : []),
-    ...(isGuessed ? [`line ${line} is taken as the header; give --no-header if it is data`] : []),
-    ...(above > 0 ? [`skipped ${pluralize(above, 'line')} above the header on line ${line}`] : []),
-    ...(ignored.length > 0 ? [`ignored the column${ignored.length > 1 ? 's' : ''} ${quoteAll(ignored)}`] : []),
-  ];
+  const warnings = [];
+  const omissions = [];
+  if (missing && !isChosen)
+    warnings.push(`no column is named "${missing}", so the ${missing}s are taken from ${assumed}`);
+  if (isGuessed) {
+    const guess = `line ${line} is taken as the header; give --no-header if it is data`;
+    const next = lines.find((each) => each.line > line);
+    if (looksLikeHeader(row, next && split(head, next, delimiter))) warnings.push(guess);
+    else omissions.push(`${guess}, or else choose the columns by name`);
+  }
+  if (lost.length > 0) {
+    const cause = `left out ${pluralize(lost.length, 'row')} above the header on line ${line}, from line ${lost[0]?.line} on`;
+    omissions.push(`${cause}; move data below the header, and delete a title that has ${quote(delimiter)}`);
+  }
   return {
     delimiter,
     isSpaced,
@@ -166,8 +179,7 @@ function withHeader(head: string, row: Row, lines: readonly Line[], options: Inp
     width: header.length,
     columns,
     warnings,
-    // A user who names the column of the values has chosen to omit the others.
-    omissions: options.valueColumn === undefined ? lostLifetimes(ignored) : [],
+    omissions,
   };
 }
 

@@ -8,25 +8,29 @@ import { pluralize } from '@kvorum/common/internal';
 import { countLineEnds } from './decode-text.ts';
 import type { OnRecord, RecordReader } from './entry.ts';
 import { BadInput, ENTRY_TEXT_MAX, quote, quoteAll } from './entry.ts';
+import type { InputOptions } from './options.ts';
 import type { TableLayout } from './table-layout.ts';
 import { Totals } from './totals.ts';
 
 const QUOTING = 'a cell that begins with a quote must end with one, and quotes inside it are doubled';
 
 /** `head` is the start of the text in which the layout was found; it is still to be written. */
-export function tableReader(layout: TableLayout, head: string, onRecord: OnRecord): RecordReader {
+export function tableReader(
+  layout: TableLayout,
+  head: string,
+  options: InputOptions,
+  onRecord: OnRecord,
+): RecordReader {
   const { delimiter, isSpaced = false, header, width, columns } = layout;
   // With LF, rows may end in LF or CRLF.
   const newline = /^[\r\n]*[^\r\n]*\r+(?![\r\n])/.test(head) ? '\r' : '\n';
   const needed = 1 + Math.max(...columns.slice(0, 2).map(([, index]) => index));
   const warnings = [...layout.warnings];
-  /**
-   * The ignored columns without a name, which cause a warning once they have data. The layout has warned of the named
-   * ones.
-   */
-  const unnamed = Array.from({ length: width }, (_, index) => index).filter(
-    (index) => !header?.[index]?.trim() && columns.every(([, used]) => used !== index),
+  const omissions = [...layout.omissions];
+  const unused = Array.from({ length: width }, (_, index) => index).filter((index) =>
+    columns.every(([, used]) => used !== index),
   );
+  /** The unused columns that have data. */
   const ignored = new Set<number>();
   const totals = new Totals();
   let toSkip = layout.skipped.length;
@@ -54,7 +58,7 @@ export function tableReader(layout: TableLayout, head: string, onRecord: OnRecor
       hasRepeatedHeader = true;
       warnings.push(`line ${line} repeats the header and is taken as data`);
     }
-    for (const index of unnamed) if (cells[index]?.trim()) ignored.add(index);
+    for (const index of unused) if (cells[index]?.trim()) ignored.add(index);
     const fields: Record<string, string | null> = {};
     for (const [field, index] of columns) fields[field] = cells[index] ?? null;
     if (fields['value'] !== '') noteLine = undefined;
@@ -111,9 +115,16 @@ export function tableReader(layout: TableLayout, head: string, onRecord: OnRecor
       if (text !== '') throw new BadInput(line, `a quote is not closed; ${QUOTING}`);
       if (noteLine !== undefined)
         warnings.push(`line ${noteLine} may be a note, but is taken as a key with an empty value`);
-      const numbers = unnamed.filter((index) => ignored.has(index)).map((index) => String(index + 1));
-      if (numbers.length > 0) warnings.push(`ignored the column${numbers.length > 1 ? 's' : ''} ${quoteAll(numbers)}`);
-      return { warnings: [...warnings, ...totals.warnings()], omissions: layout.omissions };
+      if (ignored.size > 0) {
+        const names = unused
+          .filter((index) => ignored.has(index))
+          .map((index) => header?.[index]?.trim() || `${index + 1}`);
+        const finding = `ignored the column${names.length > 1 ? 's' : ''} ${quoteAll(names)}`;
+        // A user who names the column of the values has chosen to omit the others.
+        if (options.valueColumn !== undefined) warnings.push(finding);
+        else omissions.push(`${finding}; give --value-column to import only the keys and that column`);
+      }
+      return { warnings: [...warnings, ...totals.warnings()], omissions };
     },
   };
 }

@@ -154,17 +154,13 @@ test.each<[string, string]>([
   [json([{ ...consul('a', 'text'), namespace: 'team' }]), 'ignored the member "namespace"'],
   [lines({ key: 'a', value: '1' }, { key: 'b', value: '2', expiresAt: 5, Value: '3' }), '"expiresAt", "Value"'],
   ['{"a":null,"b":"null"}', 'null is stored as the text "null", for 1 key'],
-  [',key,value,\n0,a,1,\n', 'ignored the column "1"'],
 ])('reports what it leaves out of %j', async (text, warning) => {
   expect((await parse(text)).warnings).toEqual([expect.stringContaining(warning)]);
 });
 
-test.each([
-  [lines({ key: 'a', value: '1', expiresAt: 5, note: 'n' }, { key: 'b', value: '2' }), 'expiresAt'],
-  ['key,value,Expiry date,note\na,1,2030-01-01,n\n', 'Expiry date'],
-  ['key,value,lease,released\na,1,7587,yes\n', 'lease'],
-])('counts the ignored lifetime in %j as an omission', async (text, name) => {
-  expect((await parse(text)).omissions).toEqual([expect.stringContaining(`ignored "${name}", so its keys may never`)]);
+test('counts an ignored lifetime as an omission', async () => {
+  const text = lines({ key: 'a', value: '1', expiresAt: 5, note: 'n' }, { key: 'b', value: '2' });
+  expect((await parse(text)).omissions).toEqual([expect.stringContaining('"expiresAt", so its keys may never')]);
 });
 
 test('only warns of an ignored expiry if the user has chosen the column of the values', async () => {

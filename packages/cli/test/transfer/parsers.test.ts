@@ -223,11 +223,30 @@ test('reads an object whose only member is "command" as a key and a value', asyn
 test.each<[string, string, InputOptions?]>([
   ['key,value\na,1\n,\nExported in May,\n', 'line 4 may be a note'],
   ['key,value\na,1\n\ufeffkey,value\n', 'line 3 repeats the header'],
-  ['a,1\nb,2\n', 'line 1 is taken as the header', { keyColumn: '1', valueColumn: '2' }],
-  ['a,1\nb,2\n', 'line 1 is taken as the header', { keyColumn: '1' }],
+  ['id,code\nb,2\n', 'line 1 is taken as the header', { keyColumn: '1', valueColumn: '2' }],
   ['a,x,1\n', 'ignored the column "2"', { keyColumn: '1', valueColumn: '3', noHeader: true }],
 ])('warns of %j', async (text, warning, options) => {
   expect((await parse(text, options)).warnings).toEqual([expect.stringContaining(warning)]);
+});
+
+test.each<[string, string, InputOptions?]>([
+  ['Title\na,1\nb,2\nkey,value\nc,3\n', 'left out 2 rows above the header on line 4, from line 2 on'],
+  ['a;1;\nid;code;\nc;3;\n', 'left out 1 row above', { keyColumn: 'id', valueColumn: 'code' }],
+  ['a,1\nb,2\n', 'line 1 is taken as the header', { keyColumn: '1', valueColumn: '2' }],
+  ['a,1\nb,2\n', 'line 1 is taken as the header', { keyColumn: '1' }],
+  ['key,value,Expiry date,note\na,1,2030-01-01,\nb,2,,n\n', 'ignored the columns "Expiry date", "note"'],
+  [',key,value,\n0,a,1,\n', 'ignored the column "1"'],
+])('counts what it leaves out of %j as an omission', async (text, omission, options) => {
+  expect((await parse(text, options)).omissions).toEqual([expect.stringContaining(omission)]);
+});
+
+test.each([
+  'Settings\n\nkey,value\na,1\n',
+  '"Settings, May",\n,\nkey,value\na,1\n',
+  'Settings, May\nkey;value\na;1\n',
+  'key,value,note\na,1,\n',
+])('reads %j like a clean file', async (text) => {
+  expect(await parse(text)).toMatchObject({ pairs: [['a', '1']], warnings: [], omissions: [] });
 });
 
 test('reads TTLs from columns', async () => {
