@@ -68,8 +68,8 @@ const importCommand = defineCommand({
   ],
   example: 'import users.csv --prefix user:',
   details: [
-    'Reads the output of export, "scan --json", "etcdctl get -w json" and "consul',
-    'kv export", also filtered with jq; a JSON object; CSV and TSV. With "-" as',
+    'Reads the output of export, "etcdctl get -w json" and "consul kv export",',
+    'also filtered with jq; a JSON object; CSV and TSV. With "-" as',
     'FILE it reads standard input. Nothing is written unless all of it is valid.',
     'Without --overwrite, a key that exists is kept. The exit status is 3 if its',
     'value differs, or if anything is left out. If interrupted, run it again.',

@@ -86,6 +86,10 @@ export class RecordDecoder {
     const valueName =
       VALUE_NAMES.find((name) => typeof members[name] === 'string') ?? VALUE_NAMES.find((name) => name in members);
     checkIsRecord(members, line);
+    if (members['command'] === 'scan' && this.#origin.known !== 'jsonl') {
+      const remedy = `${USE_EXPORT}, or give --format jsonl to import keys that never expire`;
+      throw new BadInput(line, `the output of "scan --json" lacks TTLs and leases; ${remedy}`);
+    }
     if (keyName === undefined) throw new BadInput(line, 'the record has no "key"');
     if (valueName === undefined && isAbsentKey(members)) {
       this.#counts.absent += 1;

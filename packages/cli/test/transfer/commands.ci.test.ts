@@ -198,10 +198,14 @@ test('export ends quietly when its pipe is closed', async () => {
   expect(await run(['export'], { output })).toMatchObject({ status: 141, err: '' });
 });
 
-test('import reads scan --json, under a prefix', async () => {
+test('import reads scan --json, which lacks TTLs, only with --format jsonl', async () => {
   await run(String.raw`put a 1; put \xff \xfe`);
   const before = await contents();
-  await pipe((await run(['scan', '--json'])).out, '--prefix', 'copy/');
+  const { out } = await run(['scan', '--json']);
+  for (const text of [out, JSON.stringify(objectsOf(out))])
+    expect(await pipe(text, '--prefix', 'copy/')).toMatchObject({ status: 1, err: expect.stringContaining('export') });
+  expect(await contents()).toEqual(before);
+  await pipe(out, '--prefix', 'copy/', '--format', 'jsonl');
   expect(await contents('copy/')).toEqual(before);
 });
 
