@@ -37,3 +37,12 @@ describe('the keys of a mirror', () => {
     expect([keys.isCurrent, shown()]).toEqual([true, ['same=v1', 'changed=v5']]);
   });
 });
+
+it('hides the pieces of a transaction while other partitions change, and drops them at a reset', () => {
+  const mirror = new MirroredKeys();
+  const apply = (...events: object[]) => events.flatMap((event) => mirror.apply(event)).map(({ keyText }) => keyText);
+  expect(apply({ type: 'synced' }, put('a', 1, true), { ...put('other', 1), group: 2 })).toEqual(['other']);
+  expect(apply(put('b', 2), put('c', 3, true))).toEqual(['a', 'b']);
+  apply({ type: 'reset' }, { type: 'synced' });
+  expect(apply(put('d', 4))).toEqual(['d']);
+});

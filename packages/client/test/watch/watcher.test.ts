@@ -283,4 +283,15 @@ describe('a watcher that has received some parts of a large transaction', () => 
     expect(first.length).toBeLessThan(keys.length);
     expect([...first, ...rig.after(2000)]).toEqual(keys);
   });
+
+  it('ends only the last piece without hasMore', () => {
+    const rig = halfway('v'.repeat(50_000));
+    const flags: boolean[] = [];
+    for (let round = 0; round < keys.length; round += 1) {
+      rig.servers.run(500);
+      for (let item = rig.watcher.take(); item !== undefined; item = rig.watcher.take())
+        if (item.type === 'change') flags.push(item.hasMore);
+    }
+    expect(flags).toEqual(keys.map((key) => key !== keys.at(-1)));
+  });
 });

@@ -1,9 +1,10 @@
 /**
  * The contents of a mirror, as a function of the events of a watch that starts with the state.
  *
- * State: the visible entries; the entries of a load in progress; the events of an incomplete transaction. Invariant:
- * the visible entries change only at `synced` and at the last event of a transaction in one partition.
+ * State: the visible entries; the entries of a load in progress; the events of each partition's incomplete transaction.
+ * Invariant: the visible entries change only at `synced` and at the last event of a transaction in one partition.
  */
+import type { GroupId } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
 import { entryOf } from './mirror-entry.ts';
 import type { MirrorChange, MirrorEntry, WatchEvent, WatchPutEvent, WatchRemoveEvent } from './watch.ts';
@@ -14,7 +15,7 @@ type Entries = Map<string, MirrorEntry>;
 export class MirroredKeys {
   #visible: Entries = new Map();
   #loading: Entries | undefined = new Map();
-  #transaction: KeyEvent[] = [];
+  readonly #transactions = new Map<GroupId, KeyEvent[]>();
   #isStale = false;
 
   /** The visible entries, keyed by `bytesToMapKey` of the key. */
@@ -35,6 +36,7 @@ export class MirroredKeys {
         return [];
       case 'reset':
         this.#loading = new Map();
+        this.#transactions.clear();
         return [];
       case 'synced':
         return this.#showLoaded();
@@ -48,8 +50,10 @@ export class MirroredKeys {
       applyTo(this.#loading, event);
       return [];
     }
-    this.#transaction.push(event);
-    return event.hasMore ? [] : this.#transaction.splice(0).flatMap((each) => applyTo(this.#visible, each) ?? []);
+    const transaction = this.#transactions.get(event.group) ?? [];
+    this.#transactions.set(event.group, transaction);
+    transaction.push(event);
+    return event.hasMore ? [] : transaction.splice(0).flatMap((each) => applyTo(this.#visible, each) ?? []);
   }
 
   #showLoaded(): MirrorChange[] {

@@ -44,7 +44,7 @@ export interface WatchKeyEvent extends WatchPoint {
   readonly revision: Version;
   /** The partition of the key. Revisions of different partitions are not comparable. */
   readonly group: GroupId;
-  /** True if the next event is another change of the same transaction in the same partition. */
+  /** True if the partition's next event is another change of the same transaction. */
   readonly hasMore: boolean;
 }
 

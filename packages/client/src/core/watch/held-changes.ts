@@ -3,7 +3,8 @@
  * run.
  *
  * State: the held changes of each group. Invariants: a group's deliveries have no gaps; a client's watchers together
- * stay within one budget, and a transaction that exceeds it is delivered in pieces.
+ * stay within one budget, and a transaction that exceeds it is delivered in pieces. The newest revision stays held even
+ * then, so a change follows every piece but the last.
  */
 import type { Change, GroupId, Version } from '@kvorum/common';
 import type { LargeCommit } from '@kvorum/common/internal';
@@ -56,8 +57,9 @@ export class HeldChanges {
       changes.push(change);
       this.#charge(bytesOf(change));
     }
-    const commit = this.#budget.bytesLeft < 0 ? undefined : largeCommits.find(({ last }) => last > arrived.to);
-    const to = commit === undefined ? arrived.to : Math.max(from, commit.first - 1);
+    const commit = largeCommits.find(({ last }) => last > arrived.to);
+    const pieceEnd = this.#budget.bytesLeft < 0 ? (changes.at(-1)?.revision ?? 0) - 1 : from;
+    const to = commit === undefined ? arrived.to : Math.max(from, commit.first - 1, pieceEnd);
     const firstHeld = changes.findIndex(({ revision }) => revision > to);
     const ready = changes.splice(0, firstHeld < 0 ? changes.length : firstHeld);
     this.#release(ready);

@@ -57,13 +57,13 @@ export class ChangeItem {
     return this.#run.isState;
   }
 
-  /** True if the next item is a change of the same revision, or lies within the same large commit. */
+  /** True if the group's next change has the same revision, or lies within the same large commit. */
   get hasMore(): boolean {
     const { isState, changes, largeCommits } = this.#run;
-    const next = this.index + 1;
-    if (isState || next === changes.length) return false;
+    if (isState) return false;
     const own = this.change.revision;
-    const { revision } = changes[next] as Change;
+    // A run ends within a large commit only if a change of the following revision is held back.
+    const revision = changes[this.index + 1]?.revision ?? this.#run.revision + 1;
     return revision === own || (largeCommits !== undefined && areInOneCommit(largeCommits, own, revision));
   }
 
