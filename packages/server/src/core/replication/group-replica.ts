@@ -31,6 +31,7 @@ import type {
   ReplicaSeat,
   ReplicationProtocol,
 } from './replication-protocol.ts';
+import type { ClockReading } from './ticks/member-clock.ts';
 import type { Waiter } from '../messages/waiter.ts';
 import type { Cuts } from './split/cuts.ts';
 import type { TickNeed } from './ticks/ticker.ts';
@@ -285,6 +286,11 @@ export class GroupReplica {
   onTimeMessage(from: NodeId, message: TimeMessage): void {
     this.#logReplica?.credit.onMessage(from, message);
     this.#host.wake(this.group);
+  }
+
+  /** See rule 5 of member-clock.ts. @internal */
+  readClock(): ClockReading | undefined {
+    return this.#logReplica?.credit.readClock();
   }
 
   /** Steps the replica, unless the round is redundant. That also ends the wait of deferred inputs. @internal */

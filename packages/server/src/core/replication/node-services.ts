@@ -10,6 +10,7 @@ import type { ChangeSink } from '../state/change-sink.ts';
 import { unwatched } from '../state/change-sink.ts';
 import type { GroupCounts } from '../support/group-limits.ts';
 import type { ReadScheduler } from './reads/read-scheduler.ts';
+import type { ClockReading } from './ticks/member-clock.ts';
 import type { WorkBudget } from './work-budget.ts';
 
 export interface NodeServices extends GroupCounts {
@@ -31,6 +32,8 @@ export interface NodeServices extends GroupCounts {
   readonly wallMs: () => number;
   /** The total time for which the machine was suspended, which the monotonic clock does not count. */
   readonly suspendedMs: () => number;
+  /** The node's clock for the group from which this one has split, if this one may start from it. */
+  readonly parentClock: () => ClockReading | undefined;
   readonly sendTime: (to: NodeId, message: TimeMessage) => void;
   /** Logs the downtime that the cap has cut from a credit, because a restart clears the status. */
   readonly logUncredited: (uncreditedMs: number) => void;
@@ -70,6 +73,7 @@ export const noServices: NodeServices = {
   countsDowntime: () => false,
   wallMs: () => 0,
   suspendedMs: () => 0,
+  parentClock: () => undefined,
   sendTime: () => undefined,
   logUncredited: () => undefined,
   spareForHistory: () => undefined,

@@ -6,7 +6,7 @@
  */
 import type { GroupId, GroupLayout, Layout } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
+import { countsOf, lineageOf, supports } from '@kvorum/common/internal';
 import type { ApplyHold } from '../../cluster/membership/apply-hold.ts';
 import type { LeaderBalancer } from '../../cluster/membership/leader-balancer.ts';
 import type { LearnerGroups } from '../../cluster/membership/learner-groups.ts';
@@ -23,6 +23,7 @@ import type { ReadScheduler } from '../../replication/reads/read-scheduler.ts';
 import type { ReplicaSet } from '../../replication/replica-set.ts';
 import { UnknownProtocol } from '../../replication/replication-protocol.ts';
 import type { Shadows } from '../../replication/split/shadows.ts';
+import type { ClockReading } from '../../replication/ticks/member-clock.ts';
 import type { WorkBudget } from '../../replication/work-budget.ts';
 import type { EntryHeader } from '../../state/batch.ts';
 import { uncreditedWarning } from '../uncredited-warning.ts';
@@ -98,6 +99,8 @@ export class ReplicaFactory {
         countsDowntime: () => supports(this.#host.layout(), 'downtimeCredits'),
         wallMs: () => clock.wallMs(),
         suspendedMs: () => clock.suspendedMs?.() ?? 0,
+        // A node that joins a group, or has lost its data, may do so when the two log times have long drifted apart.
+        parentClock: () => (members.includes(self) && !identity.isLearner ? this.#parentClockOf(group) : undefined),
         sendTime: (to, body) => loop.send(to, { type: 'time', group, body }),
         logUncredited: (ms) => logger.warn(uncreditedWarning(ms), { event: 'downtime.uncredited', group }),
       });
@@ -111,6 +114,14 @@ export class ReplicaFactory {
     const isReady = this.#host.shadows.prepareCut(group, counts);
     if (isReady) this.#host.set.heirs.beforeCut(group, counts);
     return isReady;
+  }
+
+  /** The clock of the nearest ancestor whose replica on this node is not empty. */
+  #parentClockOf(group: GroupId): ClockReading | undefined {
+    return lineageOf(countsOf(this.#host.layout()), group)
+      .filter((ancestor) => ancestor !== group)
+      .flatMap((ancestor) => this.#host.replicas.get(ancestor)?.readClock() ?? [])
+      .at(-1);
   }
 
   /** The services that every group gets. */

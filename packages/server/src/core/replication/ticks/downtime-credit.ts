@@ -25,6 +25,7 @@ import type { TimeStamp } from '../../storage/time-stamp.ts';
 import { mark } from '../../support/marks.ts';
 import type { LogSeat } from '../replication-protocol.ts';
 import type { LogClock } from './log-clock.ts';
+import type { ClockReading } from './member-clock.ts';
 import { MemberClock } from './member-clock.ts';
 import { dueAfterMs, hasDeadlines } from './ticker.ts';
 import { TimePoll, TOLERANCE_MS } from './time-poll.ts';
@@ -136,6 +137,10 @@ export class DowntimeCredit<T extends LogTypes> {
     return this.#phase.type === 'following' ? this.#clock.estimateMs(nowMs) : this.#measuredMs(nowMs) + this.creditMs;
   }
 
+  readClock(): ClockReading | undefined {
+    return this.#clock.reading(this.#seat.clock.monotonicMs());
+  }
+
   /** Returns the stamp for a write of the log; undefined if the cluster's version stores none. */
   takeStamp(nowMs: number): TimeStamp | undefined {
     if (!this.#seat.countsDowntime()) return undefined;
@@ -155,7 +160,7 @@ export class DowntimeCredit<T extends LogTypes> {
   }
 
   onSnapshot(nowMs: number): void {
-    this.#clock.onSnapshot(nowMs);
+    this.#clock.onStateLoaded(nowMs);
   }
 
   /** Called between steps. The caller must then step the replica. */

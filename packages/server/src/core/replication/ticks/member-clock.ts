@@ -11,6 +11,8 @@
  * 4. Downtime that a credit may have left out is _lost_, and every entry names the group's total. A member that was
  *    down meanwhile has still counted that time, and subtracts it once an entry or a poll names it. With one clock that
  *    is ahead, it would otherwise form a majority that shortens the TTLs which were set after the loss.
+ * 5. A child of a split starts with the estimate that its node has for the parent. The log time of the cut would leave
+ *    out the time until this node made the cut, or fetched the child's replica snapshot.
  *
  * State: the estimate and when it was set, the lost time, the log time at the end of the log, and the term that rule 3
  * doubts.
@@ -27,6 +29,9 @@ import type { LogSeat } from '../replication-protocol.ts';
 const STEP_MS_MIN = 1000;
 /** How far a stamp may fall behind the estimate before it is renewed. The delays of entries vary by less. */
 const STAMP_LAG_MS_MAX = 20;
+
+/** A member's estimate of the present log time, and the lost time that it leaves out. */
+export type ClockReading = Pick<TimeStamp, 'logMs' | 'lostMs'>;
 
 function tellsTime({ kind, payload }: Entry): boolean {
   return kind === 'command' && !isBlank(payload);
@@ -45,7 +50,7 @@ export class MemberClock<T extends LogTypes> {
   readonly #log: ReplicatedLog<T>;
   readonly #state: GroupState;
   /** The estimate minus the monotonic time. */
-  #offsetMs = 0;
+  #offsetMs: number;
   #suspendedMs: number;
   /** The wall-clock time minus the monotonic time, at the last stamp or at the start. */
   #wallAheadMs: number;
@@ -65,10 +70,11 @@ export class MemberClock<T extends LogTypes> {
     this.resumedWallMs = seat.wallMs();
     this.#wallAheadMs = this.resumedWallMs - seat.clock.monotonicMs();
     this.lostMs = stamp?.lostMs ?? 0;
-    this.#measureEnd();
     // The difference may be negative. It then cancels the error of a clock that was ahead at the previous start.
     const stampedMs = stamp === undefined ? 0 : stamp.logMs + (this.resumedWallMs - stamp.wallMs);
-    this.set(stampedMs, seat.clock.monotonicMs());
+    const nowMs = seat.clock.monotonicMs();
+    this.#offsetMs = stampedMs - nowMs;
+    this.onStateLoaded(nowMs);
     this.doubt(log.term.number);
   }
 
@@ -79,12 +85,16 @@ export class MemberClock<T extends LogTypes> {
 
   /** Whether the machine was suspended since the last call of `countSuspension`. */
   get wasSuspended(): boolean {
-    return this.#seat.suspendedMs() > this.#suspendedMs;
+    return this.#uncountedSuspensionMs() > 0;
+  }
+
+  #uncountedSuspensionMs(): number {
+    return this.#seat.suspendedMs() - this.#suspendedMs;
   }
 
   /** Adds a suspension since the last call to the estimate, and returns whether there was one. */
   countSuspension(): boolean {
-    const addedMs = this.#seat.suspendedMs() - this.#suspendedMs;
+    const addedMs = this.#uncountedSuspensionMs();
     if (addedMs <= 0) return false;
     this.#suspendedMs += addedMs;
     this.#offsetMs += addedMs;
@@ -94,6 +104,12 @@ export class MemberClock<T extends LogTypes> {
 
   estimateMs(nowMs: number): number {
     return Math.min(Math.max(this.#endMs, Math.floor(this.#offsetMs + nowMs)), Number.MAX_SAFE_INTEGER);
+  }
+
+  /** Rule 5, at the parent. Undefined while the replica is empty. It may be asked between steps. */
+  reading(nowMs: number): ClockReading | undefined {
+    if (this.#log.logLength === 0 && this.#state.applied.index === 0) return undefined;
+    return { logMs: this.estimateMs(nowMs) + this.#uncountedSuspensionMs(), lostMs: this.lostMs };
   }
 
   /** Rule 4: the estimate for a leader that knows of this much lost time. */
@@ -136,10 +152,21 @@ export class MemberClock<T extends LogTypes> {
     return Math.abs(this.#seat.wallMs() - nowMs - this.#wallAheadMs) >= STEP_MS_MIN;
   }
 
-  onSnapshot(nowMs: number): void {
+  /** Called at the start, and after a replica snapshot. */
+  onStateLoaded(nowMs: number): void {
     this.#seenTerm = undefined;
+    const isFirstState = this.#log.logLength === 0 && this.#state.applied.index > 0;
+    if (isFirstState) this.#inherit(nowMs);
     this.#measureEnd();
     this.#raiseToEnd(nowMs);
+  }
+
+  /** Rule 5. */
+  #inherit(nowMs: number): void {
+    const parent = this.#seat.parentClock();
+    if (parent === undefined) return;
+    this.#offsetMs = parent.logMs - this.#uncountedSuspensionMs() - nowMs;
+    this.lostMs = parent.lostMs;
   }
 
   onEffects({ persist, proposals }: Effects<T>, nowMs: number): void {
