@@ -29,9 +29,7 @@ import type { Recipient } from './reply-room.ts';
 import { ReplyError } from './resp/reply.ts';
 import { SMALL_BACKLOG_BYTES } from './services/pubsub/message-hub.ts';
 import type { RunningJob } from './services/orphaned-jobs.ts';
-import { joinableCommands } from './session/joinable-commands.ts';
 import type { Session, Task } from './session/session.ts';
-import { SubscriptionOrder } from './session/subscription-order.ts';
 import type { Outlet } from './session/subscriptions.ts';
 import type { Holder } from './shared.ts';
 
@@ -45,7 +43,6 @@ export class Connection implements Holder, Outlet, Recipient {
   readonly #slot: InputSlot;
   readonly #closed: Promise<unknown>;
   readonly #inbox: Inbox;
-  readonly #order: SubscriptionOrder;
   #receivedBytes = 0;
   #steps: Step[] = [];
   #stepBytes = 0;
@@ -66,7 +63,6 @@ export class Connection implements Holder, Outlet, Recipient {
     session.outlet = this;
     this.#outbox = new Outbox(socket);
     this.#inbox = new Inbox(session.shared.large.limits.requestBytesMax);
-    this.#order = new SubscriptionOrder(session, session.shared.services.pendingSubscriptions);
     const gates = {
       crowded: session.shared.inputGate,
       long: session.shared.longInputGate,
@@ -210,7 +206,6 @@ export class Connection implements Holder, Outlet, Recipient {
 
   #dropCommands(): void {
     this.#inbox.clear();
-    this.#order.clear();
     [this.#steps, this.#task] = [[], undefined];
     [this.#stepBytes, this.#isEnding] = [0, true];
   }
@@ -220,7 +215,6 @@ export class Connection implements Holder, Outlet, Recipient {
     const [socket, session] = [this.#socket, this.#session];
     if (socket.destroyed) return this.destroy();
     this.#parse();
-    this.#order.update(this.#inbox.commands, this.#isWorking || this.#steps.length > 0 || this.#task !== undefined);
     const hasCommands = this.#inbox.commands.length + this.#steps.length > 0 || this.#task !== undefined;
     const isIdle = !this.#isWorking && !hasCommands;
     if (
@@ -264,7 +258,7 @@ export class Connection implements Holder, Outlet, Recipient {
     const session = this.#session;
     const largeBytes = this.#slot.has('large') ? this.#inputBytes() + session.multi.heldBytes : 0;
     const replyBytes = this.#outbox.heldBytes;
-    this.#commandBytes = this.#inputBytes() + session.heldBytes + this.#order.heldBytes - largeBytes;
+    this.#commandBytes = this.#inputBytes() + session.heldBytes - largeBytes;
     session.shared.replyRoom.record(this, replyBytes);
     if (session.account !== undefined) session.account.heldBytes = this.#commandBytes + replyBytes;
     session.shared.hold(this);
@@ -343,21 +337,17 @@ export class Connection implements Holder, Outlet, Recipient {
     let taken = 0;
     for (const received of this.#inbox.commands) {
       if (this.#task !== undefined || this.#stepBytes >= BATCH_BYTES_MAX) break;
-      this.#task = this.#session.prepare(received) ?? this.#order.prepare(received);
+      this.#task = this.#session.prepare(received);
       if (this.#task !== undefined) break;
       taken += 1;
       const next = this.#session.accept(received);
-      if (typeof next === 'function') {
-        const joined = joinableCommands(this.#inbox.commands, taken - 1);
-        this.#task = joined === undefined ? next : this.#session.join(next, joined);
-        if (joined !== undefined) taken += joined.length - 1;
-      } else {
+      if (typeof next === 'function') this.#task = next;
+      else {
         this.#steps.push(next);
         this.#stepBytes += isRequest(next) ? next.bytes : 0;
       }
     }
     this.#inbox.remove(taken);
-    this.#order.onAccepted(taken, this.#steps.length === 0);
   }
 
   #nextJob(): Step[] {

@@ -33,6 +33,7 @@ export class RedisGateway {
       this.#lastId += 1;
       new Connection(socket, new Session(this.#lastId, this.#shared, peer));
       this.#shared.metrics.totals.connections += 1;
+      this.#shared.services.hub.follow();
     } catch (cause) {
       socket.on('error', () => undefined).resume();
       socket.end(failureReply(cause, false), 'latin1');

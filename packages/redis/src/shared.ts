@@ -116,6 +116,8 @@ export class Shared {
     this.metrics.totals.sample(performance.now());
     for (const holder of this.connections.keys()) holder.checkLogin();
     if (this.large.isRunning) this.services.cluster.announceLargeRequest();
+    if (this.connections.size > 0) this.services.hub.follow();
+    else this.services.hub.unfollow();
     void this.services.tick();
     this.services.orphans.tick(performance.now(), this.connections.keys());
   }, TICK_MS).unref();

@@ -13,7 +13,6 @@ import type { GatewayNode } from './cluster/own-cluster.ts';
 import { ignoreOutage, OwnCluster } from './cluster/own-cluster.ts';
 import { OwnerlessPages } from './page-collection/ownerless-pages.ts';
 import { PageCollector } from './page-collection/page-collector.ts';
-import { PendingSubscriptions } from './pubsub/pending-subscriptions.ts';
 import { RetainedPages } from './page-collection/retained-pages.ts';
 import { Revisions } from './cluster/revisions.ts';
 import { Scripts } from './scripts.ts';
@@ -35,7 +34,6 @@ export class Services {
   readonly orphans: OrphanedJobs;
   readonly scripts: Scripts;
   readonly subscribers: SubscriberCounts;
-  readonly pendingSubscriptions = new PendingSubscriptions();
   readonly sentinel: Sentinel;
   readonly hub: MessageHub;
   readonly expiries: ExpiryEvents;

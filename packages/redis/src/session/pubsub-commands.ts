@@ -67,26 +67,42 @@ async function listenForEvents(
 
 function subscribing(kind: SubscriptionKind): SessionCommand {
   const run: SessionCommand['run'] = async (session, names) => {
-    if (await listenForEvents(session, kind, names)) return undefined;
-    const restricted = names.filter((name) => !isForOwnEvents(kind, name, session));
-    const attempt = (): Promise<boolean> =>
-      authorize(session, kind, restricted).then(
-        () => true,
-        (cause: unknown) => {
-          if (!(cause instanceof KvorumError && cause.retryable)) throw cause;
-          return false;
-        },
-      );
-    // Clients subscribe again on a new connection, but not after an error.
-    if (!(await session.outageWait.run(attempt, (isAllowed) => !isAllowed))) session.outlet.evict('missed');
-    if (!session.isClosed) await session.subscriptions.subscribe(kind, names);
-    return undefined;
+    try {
+      if (!(await listenForEvents(session, kind, names))) await subscribe(session, kind, names);
+      return undefined;
+    } catch (cause) {
+      // A refusal follows the replies to the earlier changes.
+      await session.subscriptions.settled();
+      throw cause;
+    }
   };
-  return { arity: -2, hasRoomFor: ({ shared }, names) => shared.services.subscribers.hasRoomFor(kind, names), run };
+  return { arity: -2, run };
+}
+
+async function subscribe(session: SessionContext, kind: SubscriptionKind, names: readonly string[]): Promise<void> {
+  // Asking the cluster would delay the subscription's start, so it is asked only about what this node would refuse.
+  const doubtful = names.filter(
+    (name) => !isForOwnEvents(kind, name, session) && !session.mayRead(scopeOf(kind, name)),
+  );
+  const attempt = (): Promise<boolean> =>
+    authorize(session, kind, doubtful).then(
+      () => true,
+      (cause: unknown) => {
+        if (!(cause instanceof KvorumError && cause.retryable)) throw cause;
+        return false;
+      },
+    );
+  // Clients subscribe again on a new connection, but not after an error.
+  if (!(await session.outageWait.run(attempt, (isAllowed) => !isAllowed))) session.outlet.evict('missed');
+  if (!session.isClosed) session.subscriptions.subscribe(kind, names);
 }
 
 function unsubscribing(kind: SubscriptionKind): SessionCommand {
-  return { arity: -1, run: (session, names) => session.subscriptions.unsubscribe(kind, names).then(() => undefined) };
+  const run: SessionCommand['run'] = (session, names) => {
+    session.subscriptions.unsubscribe(kind, names);
+    return Promise.resolve(undefined);
+  };
+  return { arity: -1, run };
 }
 
 function listing(kind: ChannelKind, subcommand: string): Report {

@@ -13,8 +13,6 @@ export interface SessionCommand {
   readonly subcommands?: readonly string[];
   /** Fails for an unknown subcommand, or a wrong number of arguments for it. */
   readonly check?: (args: Arguments) => void;
-  /** Whether the node has room for the arguments of joined commands. If not, each must meet the limit by itself. */
-  readonly hasRoomFor?: (session: SessionContext, args: Arguments) => boolean;
   /** Runs the command and returns its reply; undefined if it has pushed its replies itself. */
   readonly run: (session: SessionContext, args: Arguments) => Reply | Promise<Reply | undefined>;
 }

@@ -41,6 +41,7 @@ export type Task = () => Promise<string>;
 
 const BEFORE_LOGIN = /^(?:auth|hello|quit|reset)$/;
 const WHILE_SUBSCRIBED = /^(?:[ps]?(?:un)?subscribe|ping|quit|reset)$/;
+const SUBSCRIPTION_CHANGE = /^[ps]?(?:un)?subscribe$/i;
 const ABANDONED = new KvorumError('busy', 'too many commands of closed connections are still running; retry later');
 const [OK, QUEUED] = ['+OK\r\n', '+QUEUED\r\n'];
 
@@ -238,6 +239,9 @@ export class Session implements SessionContext {
 
   /** Returns a task without a reply that must run before the command is accepted. */
   prepare(received: Received): Task | undefined {
+    // Only further changes of subscriptions overlap with those that await their replies.
+    if (this.subscriptions.isChanging && !changesNamedSubscriptions(received))
+      return () => this.subscriptions.settled().then(() => '');
     const lookUp = received instanceof ReplyError || !this.isAuthenticated ? undefined : this.#scripts.lookUp(received);
     if (lookUp === undefined) return undefined;
     return async () => {
@@ -258,33 +262,6 @@ export class Session implements SessionContext {
       this.multi.onRefused();
       return failureReply(cause, false);
     }
-  }
-
-  /**
-   * Accepts the rest of some `joinableCommands`, whose first has the task `first`, and returns one task for all. A
-   * refusal changes no subscription, so the commands then run one by one, and each gets its own reply.
-   */
-  join(first: Task, commands: readonly Words[]): Task {
-    const tasks = [first, ...commands.slice(1).map((words) => this.accept(words) as Task)];
-    const name = (commands[0]?.[0] as string).toLowerCase();
-    const args = argumentsOf([name, ...commands.flatMap((words) => words.slice(1))]);
-    const command = sessionCommands.get(name) as SessionCommand;
-    const runTogether = this.#task(false, async () => {
-      await command.run(this, args);
-      return '';
-    });
-    return async () => {
-      if (command.hasRoomFor?.(this, args) !== false && (await runTogether()) === '') return '';
-      for (const task of tasks) {
-        if (this.isClosed) break;
-        const refusal = await task();
-        if (refusal === '') continue;
-        if (this.closesOnFailure && isRetryable(refusal)) return refusal;
-        this.shared.metrics.onError(refusal);
-        this.outlet.push(refusal);
-      }
-      return '';
-    };
   }
 
   #authenticate(password: string | undefined): RedisCaller | undefined {
@@ -430,6 +407,10 @@ export class Session implements SessionContext {
         return failureReply(cause, writes);
       });
   }
+}
+
+function changesNamedSubscriptions(received: Received): boolean {
+  return !(received instanceof ReplyError) && received.length > 1 && SUBSCRIPTION_CHANGE.test(received[0] as string);
 }
 
 function numberOf(database: string): number {

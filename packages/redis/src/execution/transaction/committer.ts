@@ -6,6 +6,7 @@
  * 2. The chunks of long values are staged before an undivided commit (staging.ts). The first staging releases the
  *    reservation, so that other transactions can use the keys meanwhile. Later attempts reuse the staged chunks.
  * 3. If the caller is at a quota, a commit that may use its slack asks for that.
+ * 4. A commit with messages waits for the node's hub to pass them on, so that a later subscriber does not get them.
  *
  * State: the staged chunks, whether the commit needs parts, and whether it may have been applied. Invariant: a commit
  * checks every key that was used, at the version that was read.
@@ -16,6 +17,7 @@ import { checkInvariant } from '@kvorum/common/internal';
 import type { Step } from '../../commands/request.ts';
 import { idOfChunk } from '../../data/chunks.ts';
 import type { Change, LayoutSummary, StagedNames } from '../../data/draft-host.ts';
+import { ALL_MESSAGES } from '../../data/names.ts';
 import type { Refused } from '../failures.ts';
 import { asRefusal, isNotApplied, isTooLarge } from '../failures.ts';
 import type { Done } from '../run-batch.ts';
@@ -49,7 +51,18 @@ export class Committer {
   }
 
   /** Commits the changes of a run of the steps, if the keys that it has used are still as the reader has them. */
-  async commit(steps: readonly Step[], done: Done, reader: Reader, layout: LayoutSummary): Promise<Verdict> {
+  commit(steps: readonly Step[], done: Done, reader: Reader, layout: LayoutSummary): Promise<Verdict> {
+    const commit = (): Promise<Verdict> => this.#commit(steps, done, reader, layout);
+    const message = done.changes.findLast(({ key }) => key.startsWith(ALL_MESSAGES));
+    return message === undefined ? commit() : this.#host.store.services.hub.publishing(message.key, commit);
+  }
+
+  /** Deletes the chunks that were staged in vain. */
+  end(): Promise<unknown> | undefined {
+    return this.#staging?.end();
+  }
+
+  async #commit(steps: readonly Step[], done: Done, reader: Reader, layout: LayoutSummary): Promise<Verdict> {
     const { store, residents, metrics } = this.#host;
     const { used, changes } = done;
     const { values } = reader;
@@ -76,11 +89,6 @@ export class Committer {
     // Lost chunks are left out of the conflict, because reserving one would block the write that stages it again.
     changed = changed.filter((key) => idOfChunk(key) === undefined && !slackKeys.includes(key));
     return { type: 'conflict', changed };
-  }
-
-  /** Deletes the chunks that were staged in vain. */
-  end(): Promise<unknown> | undefined {
-    return this.#staging?.end();
   }
 
   /** Returns the keys that have changed, or undefined if the commit needs parts (rule 1). */

@@ -2,8 +2,12 @@
  * Delivers the cluster's messages to this node's subscribers. All messages are events of one partition, which one watch
  * follows, so each arrives once and in the order of the commits.
  *
- * A change of a subscription takes effect at a barrier: an event that the hub writes with the subscriber counts, and
- * then meets in its own watch. So a subscriber gets exactly the messages that were committed between its two barriers.
+ * The watch runs while the gateway has connections, so a new subscriber misses no message that commits later. It may
+ * also get an earlier one that the watch had not yet delivered. To keep that rare, a publisher waits for its own node's
+ * watch.
+ *
+ * A change of a subscription is confirmed at a barrier: an event that the hub writes with the subscriber counts, and
+ * then meets in its own watch. So a subscription ends after all messages that were committed before its UNSUBSCRIBE.
  *
  * State: the subscribers by channel and pattern, the watch, and the changes that wait for their barrier.
  * Invariant: a subscriber that would miss a message, or whose node stays cut off, is disconnected.
@@ -27,6 +31,13 @@ import type { SubscriptionKind } from './sentinel-channels.ts';
 import { resemblesEvent } from './sentinel-channels.ts';
 import type { SubscriberCounts } from './subscriber-counts.ts';
 
+/** An encoded message, and the subscription that it matches. */
+export interface Message {
+  readonly kind: SubscriptionKind;
+  readonly name: string;
+  readonly text: string;
+}
+
 export interface Subscriber {
   readonly protocol: Protocol;
   /** Whether all its subscriptions are Sentinel's. It then gets the node's events, and no client's imitation of one. */
@@ -35,8 +46,10 @@ export interface Subscriber {
   readonly backlogBytes: number;
   /** Whether its token may read the key or channel. */
   mayRead(name: string): boolean;
-  /** Sends a message. Returns false if the hub must wait until the client has read. */
+  /** Sends the text at once. Returns false if the hub must wait until the client has read. */
   push(text: string): boolean;
+  /** Like `push`, but not before the subscription's confirmation. */
+  deliver(message: Message): boolean;
   evict(reason: 'stalled' | 'memory' | 'missed'): void;
 }
 
@@ -58,6 +71,8 @@ const NAME_START = hiddenKinds.event.length + EVENT_NONCE_BYTES;
 /** The time that a subscriber that is behind gets to read half of its backlog. */
 const RELIEF_MS = 250;
 const RELIEF_CHECK_MS = 5;
+/** The longest that a publisher waits for a watch that lags. */
+const ECHO_MS_MAX = 100;
 const LISTEN_MS_MAX = 1000;
 export const SMALL_BACKLOG_BYTES = 256 * 1024;
 
@@ -77,6 +92,8 @@ export class MessageHub {
   readonly #subscribers = new Set<Subscriber>();
   /** The subscribers that need the watch, but no barrier and no stored count. */
   readonly #listeners = new Set<Subscriber>();
+  /** The keys of the messages that this node is publishing, with the callbacks for their arrival in the watch. */
+  readonly #echoes = new Map<string, () => void>();
   #barriers: Barrier[] = [];
   #lastBarrier = 0;
   #writtenBarrier = 0;
@@ -97,7 +114,19 @@ export class MessageHub {
     this.#onError = onError;
   }
 
-  /** Keeps the watch and the stored counts until the subscriber leaves. To be called before its first barrier. */
+  /** Starts the watch, unless it runs. */
+  follow(): FollowedWatch {
+    this.#watch ??= this.#openWatch();
+    return this.#watch;
+  }
+
+  /** Ends the watch. To be called while the gateway has no connection. */
+  unfollow(): void {
+    this.#watch?.close();
+    this.#watch = undefined;
+  }
+
+  /** Keeps the stored counts until the subscriber leaves. To be called before its first barrier. */
   enter(subscriber: Subscriber): void {
     this.#subscribers.add(subscriber);
   }
@@ -111,19 +140,22 @@ export class MessageHub {
   }
 
   /**
-   * Keeps the watch open for a Sentinel client, and writes nothing. Resolves when the watch runs, or after a moment:
+   * Admits a Sentinel client, and writes nothing. Resolves when the watch runs, or after a moment:
    * the client must hear of a failover also while the partition of the messages is down.
    */
   async listen(subscriber: Subscriber): Promise<void> {
     this.#listeners.add(subscriber);
-    this.#watch ??= this.#follow();
-    await Promise.race([this.#watch.ready.catch(ignoreOutage), delay(LISTEN_MS_MAX, undefined, { ref: false })]);
+    await Promise.race([this.follow().ready.catch(ignoreOutage), delay(LISTEN_MS_MAX, undefined, { ref: false })]);
   }
 
   add(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
     const subscribed = this.#subscribed[kind];
     subscribed.set(name, (subscribed.get(name) ?? new Set()).add(subscriber));
     if (kind === 'pattern' && !this.#globs.has(name)) this.#globs.set(name, new Glob(name));
+  }
+
+  has(subscriber: Subscriber, kind: SubscriptionKind, name: string): boolean {
+    return this.#subscribed[kind].get(name)?.has(subscriber) === true;
   }
 
   remove(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
@@ -146,6 +178,18 @@ export class MessageHub {
     this.#write();
   }
 
+  /** Runs the commit of a message, and then waits until the watch has delivered that message too. */
+  async publishing<Verdict extends { type: string }>(key: string, commit: () => Promise<Verdict>): Promise<Verdict> {
+    const echo = new Promise<void>((resolve) => this.#echoes.set(key, resolve));
+    try {
+      const verdict = await commit();
+      if (verdict.type === 'committed') await Promise.race([echo, delay(ECHO_MS_MAX, undefined, { ref: false })]);
+      return verdict;
+    } finally {
+      this.#echoes.delete(key);
+    }
+  }
+
   /** Delivers a keyspace event to this node's subscribers that may read its key. */
   announce({ channel, message, name }: KeyspaceEvent): Promise<void> {
     return this.#broadcast(channel, message, (subscriber) => subscriber.mayRead(name));
@@ -156,9 +200,6 @@ export class MessageHub {
     if (this.#watch?.isCutOff(nowMs, this.#waitMs)) this.#evictAll();
     if (this.#subscribers.size > 0 || this.#isWriting) return this.#write();
     this.#counts.release();
-    if (this.#listeners.size > 0) return;
-    this.#watch?.close();
-    this.#watch = undefined;
   }
 
   /** Stores the counts with a barrier, if either is due. After a failure, the next tick tries again. */
@@ -168,7 +209,7 @@ export class MessageHub {
     this.#isWriting = true;
     const writeAll = async (): Promise<void> => {
       do {
-        await (this.#watch ??= this.#follow()).ready;
+        await this.follow().ready;
         const number = this.#lastBarrier;
         await this.#counts.write({ key: BARRIER, value: `${this.#counts.id} ${number}` });
         this.#writtenBarrier = number;
@@ -180,10 +221,9 @@ export class MessageHub {
       .catch(this.#onError);
   }
 
-  #follow(): FollowedWatch {
+  #openWatch(): FollowedWatch {
     const onLost = (): void => {
-      this.#watch?.close();
-      this.#watch = undefined;
+      this.unfollow();
       this.#evictAll();
     };
     const onEvent = (event: WatchEvent): Promise<void> | undefined => {
@@ -213,7 +253,8 @@ export class MessageHub {
     const channel = key.slice(NAME_START);
     if (key.startsWith(hiddenKinds.event)) await this.#broadcast(channel, value, this.#audienceOf(channel, value));
     else if (key.startsWith(SHARD_MESSAGES))
-      await this.#deliver(this.#subscribed.shard.get(channel), ['smessage', channel, value], EVERYONE);
+      await this.#deliver('shard', channel, ['smessage', channel, value], EVERYONE);
+    this.#echoes.get(key)?.();
   }
 
   /** The audience of a message that a client has published. */
@@ -225,21 +266,21 @@ export class MessageHub {
 
   /** Delivers to the subscribers of the channel, and of the patterns that match it. */
   async #broadcast(channel: string, value: string, audience: Audience): Promise<void> {
-    await this.#deliver(this.#subscribed.channel.get(channel), ['message', channel, value], audience);
+    await this.#deliver('channel', channel, ['message', channel, value], audience);
     for (const [pattern, glob] of this.#globs) {
       const isMatch = matches(glob, channel);
       const subscribers = isMatch === false ? undefined : this.#subscribed.pattern.get(pattern);
-      if (isMatch === true) await this.#deliver(subscribers, ['pmessage', pattern, channel, value], audience);
+      if (isMatch === true) await this.#deliver('pattern', pattern, ['pmessage', pattern, channel, value], audience);
       else for (const subscriber of subscribers ?? []) if (audience(subscriber)) subscriber.evict('missed');
     }
   }
 
-  async #deliver(subscribers: Iterable<Subscriber> = [], items: string[], audience: Audience): Promise<void> {
+  async #deliver(kind: SubscriptionKind, name: string, items: string[], audience: Audience): Promise<void> {
     const texts: string[] = [];
-    for (const subscriber of subscribers) {
+    for (const subscriber of this.#subscribed[kind].get(name) ?? []) {
       if (!audience(subscriber)) continue;
       const text = (texts[subscriber.protocol] ??= encodeReply({ type: 'push', items }, subscriber.protocol));
-      if (!subscriber.push(text)) await this.#relieve(subscriber);
+      if (!subscriber.deliver({ kind, name, text })) await this.#relieve(subscriber);
     }
   }
 

@@ -73,12 +73,6 @@ export class SubscriberCounts {
     return this.#changed.size > 0 || (this.#own.size > 0 && this.#lease?.signal.aborted !== false);
   }
 
-  /** Whether `add` would certainly neither fail nor evict a subscriber. */
-  hasRoomFor(kind: SubscriptionKind, names: readonly string[]): boolean {
-    const bytes = names.reduce((sum, name) => sum + weightOf(kind, name), 0);
-    return names.every((name) => (this.#own.get(tableOf(kind, name))?.bytes ?? 0) + bytes <= TABLE_BYTES_MAX);
-  }
-
   /**
    * Counts the claimant's subscriptions. Fails, and adds nothing, if a table is full and the claimant has its share.
    */
