@@ -137,37 +137,56 @@ describe.each([1, 4] as const)('with %i partitions', (partitions) => {
     expect([next?.key, (await email.get('secret'))?.key]).toEqual(['ada', 'ada']);
   });
 
-  it('pass over the invalid records of other writers, and warn', async () => {
-    const warnings = warningsWith('KVORUM_INDEX_INVALID_RECORD');
+  it('pass over the records of other writers that have no position', async () => {
     const { client, name, plain, email } = await setUp();
     await client.put(`${name}/broken`, 'no JSON');
     await client.put(`${name}/`, '{"email":"a"}');
     await client.put(Buffer.concat([Buffer.from(`${name}/`), Buffer.of(0xff)]), '{"email":"a"}');
-    await plain.put('number', { email: 1 });
     await plain.put('ada', { email: 'a' });
     expect(await keysOf(email.scan())).toEqual(['ada']);
     expect(await email.get('b')).toBeUndefined();
-    await eventually(() => expect(warnings).toEqual([expect.stringContaining('broken')]));
   });
 
-  it('pass over an invalid record that has entries, unless the bucket asks for the error', async () => {
-    const warnings = warningsWith('KVORUM_INDEX_INVALID_RECORD');
+  it.each([
+    ['fails the schema', '{"email":"b","team":1}'],
+    ['has a rounded integer', '{"email":"b","id":1234567890123456789}'],
+  ])("reject in the range of another writer's record that %s, which holds its unique value", async (_, stored) => {
+    const { client, name, users, email } = await setUp();
+    await users.put('ada', { email: 'a' });
+    await client.put(`${name}/ben`, stored);
+    const invalid = { code: 'invalid-value', key: 'ben' };
+    const inTransaction = () => client.transaction((tx) => tx.in(users).index('email').get('b'));
+    for (const lookUp of [() => email.get('b'), () => email.getAll('b'), email.page, email.count, inTransaction])
+      await expect(lookUp()).rejects.toMatchObject(invalid);
+    expect(await keysOf(email.scan({ to: 'b' }))).toEqual(['ada']);
+    await expect(users.put('cy', { email: 'b' })).rejects.toMatchObject({ code: 'unique-violation', holder: 'ben' });
+    const unbuilt = client.bucket(name, { schema, indexes: { other: indexes.email } });
+    await expect(unbuilt.put('cy', { email: 'b' })).rejects.toMatchObject({ holder: 'ben' });
+    await users.put('ben', { email: 'b' });
+    expect(await keysOf(email.scan())).toEqual(['ada', 'ben']);
+  });
+
+  it('return an invalid record through raw', async () => {
+    const { users, plain } = await setUp();
+    await plain.put('ada', { email: 'a', team: 1 });
+    expect(await users.raw.index('email').get('a')).toMatchObject({ value: { team: 1 } });
+    expect(await keysOf(users.raw.index('email').scan())).toEqual(['ada']);
+  });
+
+  it('reject at an invalid record that has entries, unless the bucket skips it', async () => {
     const { client, name, users, email, team } = await setUp();
     for (const key of ['ada', 'ben', 'cy']) await users.put(key, { email: key, team: 'x' });
     await client.put(`${name}/ben`, 'no JSON');
-    expect(await keysOf(team.getAll('x'))).toEqual(['ada', 'cy']);
-    expect(warnings).toEqual([expect.stringMatching(/"team".*\/ben".*replace the record with put\(\), or delete it/)]);
-    expect(await keysOf(email.scan({ from: 'b' }))).toEqual(['cy']);
-    expect(await team.page({ limit: 2 })).toMatchObject({ records: [{ key: 'ada' }, { key: 'cy' }] });
-    expect(await team.count()).toBe(2);
     const invalid = { code: 'invalid-value', key: 'ben' };
     await expect(email.get('ben')).rejects.toMatchObject(invalid);
-    const strict = client.bucket(name, { schema, indexes, onInvalid: 'throw' });
-    await expect(strict.index('team').getAll('x')).rejects.toMatchObject(invalid);
+    await expect(team.getAll('x')).rejects.toMatchObject(invalid);
+    expect(await keysOf(email.scan({ from: 'c' }))).toEqual(['cy']);
+    const skipping = client.bucket(name, { schema, indexes, onInvalid: 'skip' }).index('team');
+    expect(await skipping.page({ limit: 2 })).toMatchObject({ records: [{ key: 'ada' }, { key: 'cy' }] });
+    expect(await skipping.count()).toBe(2);
   });
 
   it('find a record whose entry has been overwritten to name an invalid record', async () => {
-    warningsWith('KVORUM_INDEX_INVALID_RECORD');
     const { client, name, users, team } = await setUp();
     await users.put('ada', { team: 'x' });
     await client.put(`${name}/broken`, 'no JSON');

@@ -47,7 +47,7 @@ export class BucketFormat<Output> {
   readonly readsOutput: boolean;
   /** This format, with reads that apply the schema if there is one. */
   readonly validating: BucketFormat<Output>;
-  readonly onInvalid: BucketOptions['onInvalid'];
+  readonly #onInvalid: BucketOptions['onInvalid'];
   readonly #codec: Codec<unknown>;
   readonly #schema: StandardSchema<unknown, Output> | undefined;
   readonly #inputFields = new Set<string>();
@@ -72,7 +72,7 @@ export class BucketFormat<Output> {
     this.expiryAfterRead = ttlMs === undefined ? KEEP_EXPIRY : this.expiry;
     this.readsOutput = schema !== undefined && !isRaw;
     this.validating = isRaw ? new BucketFormat(name, options, scope) : this;
-    this.onInvalid = onInvalid;
+    this.#onInvalid = onInvalid ?? 'throw';
     this.#codec = codec;
     this.#schema = schema;
   }
@@ -90,11 +90,6 @@ export class BucketFormat<Output> {
 
   shortKey(fullKey: string): string {
     return fullKey.slice(this.prefix.length);
-  }
-
-  /** Whether the application has chosen to pass over invalid values. */
-  get skipsInvalid(): boolean {
-    return this.onInvalid === 'skip' || typeof this.onInvalid === 'function';
   }
 
   /** Validates and encodes a value that replaces the whole record. The caller may change the value afterwards. */
@@ -167,13 +162,13 @@ export class BucketFormat<Output> {
   }
 
   report(error: InvalidValueError): void {
-    const { onInvalid } = this;
+    const onInvalid = this.#onInvalid;
     if (typeof onInvalid === 'function') onInvalid(error);
   }
 
   /** Throws the error of a value that a scan has met, unless the bucket skips such values. */
   skip(error: InvalidValueError): void {
-    if (!this.skipsInvalid) throw error;
+    if (this.#onInvalid === 'throw') throw error;
     this.report(error);
   }
 

@@ -37,10 +37,10 @@ export interface BucketOptions<Value = unknown> {
   /** The TTL of each write that gives none of `ttlMs`, `keepTtl` and `lease`, also of an update. Default: none. */
   readonly ttlMs?: number | undefined;
   /**
-   * What `scan` does with an invalid stored value: `throw` (default) ends the scan, `skip` omits the key, and a
-   * function is called with the error before the key is omitted. Watches, mirrors and `history` always continue, and
-   * call the function too. Reads of single keys always reject, so that an invalid value is never mistaken for an absent
-   * one. Without this option, the scans of an index omit an invalid record and emit a warning.
+   * What the scans of the bucket and of its indexes do with an invalid stored value: `throw` (default) ends the scan,
+   * `skip` omits the key, and a function is called with the error before the key is omitted. Watches, mirrors and
+   * `history` always continue, and call the function too. Reads of single keys always reject, so that an invalid value
+   * is never mistaken for an absent one.
    */
   readonly onInvalid?: 'throw' | 'skip' | ((error: InvalidValueError) => void) | undefined;
 }

@@ -9,7 +9,7 @@ import type { Lead, OnRead } from './look-up.ts';
 import { LookUp } from './look-up.ts';
 import type { StoredIndex } from './stored-index.ts';
 
-/** An invalid record stands for itself if the entry names it. */
+/** An invalid record stands for itself if the entry names it, or its decoded value has the position. */
 type Holder<Output> = BucketResult<Output> | InvalidValueError | undefined;
 
 export function uniqueEntryKey(index: StoredIndex, value: unknown, remedy: string): string {
@@ -43,7 +43,10 @@ async function holderOf<Output>(lookUp: LookUp<Output>, entryKey: string): Promi
       if (named === undefined) lookUp.reportMissingEntries(candidates);
       const marked = await Promise.all(candidates.map((candidate) => follow(lookUp, candidate)));
       // A repair gives the entry to the oldest record. If none has the value any more, it may have moved to another.
-      named = marked.filter(isValid).sort((a, b) => a.version - b.version)[0] ?? (await followEntry(lookUp, entryKey));
+      named =
+        marked.filter(isValid).sort((a, b) => a.version - b.version)[0] ??
+        (await followEntry(lookUp, entryKey)) ??
+        marked.find((each) => each !== undefined);
     }
     return named;
   } finally {

@@ -12,7 +12,6 @@ import { findHolder, uniqueEntryKey } from './find-holder.ts';
 import { HEAD_LENGTH, shortened } from './index-encoding.ts';
 import type { IndexRange } from './index-range.ts';
 import { rangeOf, startingWith } from './index-range.ts';
-import { warnOfInvalidRecord } from './index-warnings.ts';
 import type { IndexResult, IndexScanOptions, UniqueBucketIndex } from './indexes.ts';
 import type { IndexScan, Match } from './scan-index.ts';
 import { scanIndex } from './scan-index.ts';
@@ -77,10 +76,7 @@ async function* recordsIn<Output>(
   }
 }
 
-/**
- * Omits an invalid record with a warning, unless the bucket has the option `onInvalid`. Checks the types of the bounds
- * before the first match.
- */
+/** Treats an invalid record like a bucket's scan. Checks the types of the bounds before the first match. */
 async function* validMatches<Output>(
   context: ClientContext,
   index: StoredIndex<Output>,
@@ -91,8 +87,7 @@ async function* validMatches<Output>(
   let isChecked = bounds.length === 0;
   for await (const match of scanIndex(context, index, { ...scan, span }, options)) {
     if (match.record instanceof InvalidValueError) {
-      if (index.format.onInvalid === undefined) warnOfInvalidRecord(context, index, match.record);
-      else index.format.skip(match.record);
+      index.format.skip(match.record);
       continue;
     }
     if (!isChecked) await checkBoundTypes(context, index, bounds, match.cursor, options);

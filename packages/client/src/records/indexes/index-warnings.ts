@@ -1,5 +1,4 @@
 /** The warnings about what other writers have done to an index. A client gives each kind once per index. */
-import type { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import { hideTokens } from '../../calls/options/secret.ts';
 import { IndexMemory } from './index-memory.ts';
@@ -14,14 +13,6 @@ export function warnOfDuplicate(context: ClientContext, index: StoredIndex, key:
     'change or delete the other, and call reindex() to list all duplicates';
   const describe = () => new UniqueViolationError(index.format.name, [{ index: index.name, key, holder }], remedy);
   warnOnce(context, index, 'KVORUM_INDEX_DUPLICATE', () => describe().message);
-}
-
-export function warnOfInvalidRecord(context: ClientContext, index: StoredIndex, error: InvalidValueError): void {
-  if (index.format.skipsInvalid) return;
-  warnOnce(context, index, 'KVORUM_INDEX_INVALID_RECORD', () => {
-    const remedy = 'then call reindex() to find further ones';
-    return `${index.title} omits a record: ${error.message}; ${remedy}`;
-  });
 }
 
 export function warnOfChangedFunction(context: ClientContext, index: StoredIndex, key: string): void {

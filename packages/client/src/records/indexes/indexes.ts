@@ -120,10 +120,10 @@ export interface BucketIndex<Output, Key = IndexValue> {
   getAll(value: Key, options?: IndexPageOptions): Promise<IndexResult<Output>[]>;
   /**
    * Iterates over records in the order of their indexed values, and then of their keys. It returns no record twice.
-   * Without `snapshot`, it may miss a record whose indexed value changes meanwhile. It omits an invalid record, with a
-   * warning unless the bucket has the option `onInvalid`.
+   * Without `snapshot`, it may miss a record whose indexed value changes meanwhile.
    *
-   * @throws An {@link InvalidValueError} at an invalid record, if the bucket's `onInvalid` is `throw`.
+   * @throws An {@link InvalidValueError} at an invalid record in the range, unless the bucket's `onInvalid` is `skip`
+   *   or a function.
    */
   scan(options?: IndexScanOptions<Key>): AsyncIterableIterator<IndexResult<Output>>;
   /**

@@ -142,7 +142,7 @@ export class LookUp<Output> {
 
   /** Returns undefined if the lead is stale. Warns if the record's writer has computed another position. */
   async locate(lead: Lead, stored: Found | undefined): Promise<Located<Output> | InvalidValueError | undefined> {
-    const located = await this.index.locate(lead.key, stored);
+    const located = await this.index.locateAt(lead.entryKey, lead.key, stored);
     const isElsewhere = !(located instanceof InvalidValueError) && located?.positions.has(lead.entryKey) !== true;
     if (isElsewhere && lead.entry?.isListed === true && lead.entry.record !== undefined)
       warnOfChangedFunction(this.source.context, this.index, lead.key);

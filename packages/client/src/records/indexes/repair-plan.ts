@@ -43,7 +43,7 @@ export type RepairOutcome =
   /** With a `rival`, the record is a duplicate. It has got its other entries, and is marked. */
   | { readonly type: 'repaired'; readonly written: number; readonly rival: string | undefined }
   | { readonly type: 'changed' }
-  | { readonly type: 'invalid'; readonly error: InvalidValueError };
+  | { readonly type: 'invalid' };
 
 export class RepairPlanner {
   readonly #source: KeySource;
@@ -67,7 +67,7 @@ export class RepairPlanner {
     if (!isFirstAttempt && (await readStored(this.#source, this.#fullKey))?.version !== stored?.version)
       return withoutSteps({ type: 'changed' });
     const located = await index.locate(key, stored);
-    if (located instanceof InvalidValueError) return this.#planOfInvalid(located);
+    if (located instanceof InvalidValueError) return this.#planOfInvalid();
     this.#checks.push(unchanged(this.#fullKey, stored));
 
     const entryKeys = [...(located?.positions.keys() ?? [])];
@@ -94,9 +94,9 @@ export class RepairPlanner {
   }
 
   /** Another schema may accept the record, so its entries stay. A mark leaves it to a client with that schema. */
-  #planOfInvalid(error: InvalidValueError): Plan<RepairOutcome> {
+  #planOfInvalid(): Plan<RepairOutcome> {
     const { index, marks } = this.#repair;
-    const outcome = { type: 'invalid', error } as const;
+    const outcome = { type: 'invalid' } as const;
     if (marks !== undefined || this.#hints.areListsComplete) return withoutSteps(outcome);
     const mark = { type: 'mark', key: keyBytes(this.#fullKey), marker: keyBytes(index.marker) } as const;
     return { checks: [], operations: [mark], outcome };

@@ -9,7 +9,7 @@ import { KvorumError } from '@kvorum/common';
 import type { IndexMark } from '@kvorum/common/internal';
 import type { ClientContext } from '../../calls/context.ts';
 import { readStored } from './commit-plans.ts';
-import { warnOfDuplicate, warnOfInvalidRecord } from './index-warnings.ts';
+import { warnOfDuplicate } from './index-warnings.ts';
 import { KeySource } from './key-source.ts';
 import type { MarkedRecord } from './unsettled-records.ts';
 import { isEntryMark } from './unsettled-records.ts';
@@ -90,7 +90,6 @@ export class RepairQueue {
     const source = await KeySource.open(this.#context, {});
     const { changed, duplicates, invalid } = await repair(source, batch);
     for (const { index, key, holder } of duplicates) warnOfDuplicate(this.#context, index, key, holder);
-    for (const { index, error } of invalid) warnOfInvalidRecord(this.#context, index, error);
     const stillMarked = new Set([...duplicates, ...invalid].map(({ key }) => key));
     this.#onRepaired(batch.filter(({ key }) => !stillMarked.has(key)).map(({ record }) => record));
     const changedKeys = new Set(changed.map(({ key }) => key));

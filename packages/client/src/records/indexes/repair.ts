@@ -2,7 +2,6 @@
  * Repairs the entries of records in batches, for `reindex()` and for settling. It is safe beside writers and other
  * repairs. Stateless.
  */
-import type { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { commitPlans } from './commit-plans.ts';
 import type { KeySource } from './key-source.ts';
 import { markerExists } from './markers.ts';
@@ -18,7 +17,7 @@ export interface RepairResult {
   /** In a registered index, the write that has changed such a record has also covered or marked it. */
   readonly changed: readonly Repair[];
   readonly duplicates: readonly (Repair & { readonly holder: string })[];
-  readonly invalid: readonly (Repair & { readonly error: InvalidValueError })[];
+  readonly invalid: readonly Repair[];
 }
 
 const NO_HINTS: RepairHints = { hasTtls: true, areListsComplete: false };
@@ -33,11 +32,11 @@ export async function repair(source: KeySource, repairs: readonly Repair[], hint
   let written = 0;
   const changed: Repair[] = [];
   const duplicates: RepairResult['duplicates'][number][] = [];
-  const invalid: RepairResult['invalid'][number][] = [];
+  const invalid: Repair[] = [];
   for (const [at, outcome] of outcomes.entries()) {
     const each = repairs[at] as Repair;
     if (outcome.type === 'changed') changed.push(each);
-    if (outcome.type === 'invalid') invalid.push({ ...each, error: outcome.error });
+    if (outcome.type === 'invalid') invalid.push(each);
     if (outcome.type !== 'repaired') continue;
     written += outcome.written;
     if (outcome.rival !== undefined) duplicates.push({ ...each, holder: outcome.rival });

@@ -40,7 +40,7 @@ export interface Match<Output> {
   readonly key: string;
   /** The position, which the record's key follows only if duplicates share the position. */
   readonly cursor: string;
-  /** An invalid record stands at the position of its entry. Undefined only in a count. */
+  /** An invalid record stands at the position of its entry, or of its decoded value. Undefined only in a count. */
   readonly record: BucketResult<Output> | InvalidValueError | undefined;
 }
 

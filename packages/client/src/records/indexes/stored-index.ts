@@ -11,6 +11,7 @@ import { defaultLimits } from '@kvorum/common';
 import { INDEX_ENTRIES_PER_RECORD_MAX } from '@kvorum/common/internal';
 import type { BucketFormat } from '../buckets/bucket-format.ts';
 import type { BucketEntry } from '../buckets/buckets.ts';
+import { RoundedIntegerError } from '../buckets/codecs.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { textDecoder } from '../../calls/boundary/results.ts';
 import { badRequest, describe } from '../../calls/options/arguments.ts';
@@ -28,6 +29,8 @@ export type Definition = IndexDefinitions<never>[string];
 
 /** A record's positions, by the keys of their entries. A record that the index leaves out has none. */
 export type Positions = ReadonlyMap<string, string>;
+
+const NO_POSITIONS: Positions = new Map();
 
 /** A record that is in the index. */
 export interface Located<Output = unknown> {
@@ -96,6 +99,30 @@ export class StoredIndex<Output = unknown> {
     }
   }
 
+  /** Like `locate` for a record that a look-up has found at an entry's key. The raw view accepts an invalid one. */
+  async locateAt(
+    entryKey: string,
+    key: string,
+    stored: Versioned | undefined,
+  ): Promise<Located<Output> | InvalidValueError | undefined> {
+    const located = await this.locate(key, stored);
+    if (!(located instanceof InvalidValueError) || this.format.validating === this.format) return located;
+    const record = await this.format.entryOrError(key, stored as Versioned);
+    if (record instanceof InvalidValueError) return record;
+    return {
+      record,
+      positions: new Map([[entryKey, entryKey.slice(this.marker.length)], ...this.#positionsOfInvalid(located)]),
+    };
+  }
+
+  /** Returns the positions of a stored record, even if it is invalid. */
+  async positionsOfStored(key: string, stored: Versioned | undefined): Promise<Positions> {
+    const located = await this.locate(key, stored);
+    return located instanceof InvalidValueError
+      ? this.#positionsOfInvalid(located)
+      : (located?.positions ?? NO_POSITIONS);
+  }
+
   /** Whether a record justifies an entry. An invalid record does, because another schema may accept it. */
   async belongsTo(entryKey: string, key: string, stored: Versioned | undefined): Promise<boolean> {
     const located = await this.locate(key, stored);
@@ -108,6 +135,17 @@ export class StoredIndex<Output = unknown> {
       return encode(given);
     } catch (error) {
       throw badRequest(`${what} does not fit ${this.title}: ${(error as Error).message}`);
+    }
+  }
+
+  /** Applies the function to the decoded value. If the codec or the function fails, the record has no position. */
+  #positionsOfInvalid({ key, raw, cause }: InvalidValueError): Positions {
+    if (raw === undefined) return NO_POSITIONS;
+    try {
+      const value = cause instanceof RoundedIntegerError ? cause.approximation : this.format.formsOf(key).decode(raw);
+      return this.positionsOf(key, value as Output);
+    } catch {
+      return NO_POSITIONS;
     }
   }
 

@@ -8,7 +8,6 @@
 import type { KvorumError } from '@kvorum/common';
 import { deadlineMissed, throwAsNotApplied } from '../../core/steps/errors.ts';
 import { setDeadline, waiting } from '../../core/steps/steps.ts';
-import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { toPromise } from '../../calls/boundary/bridge.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
@@ -71,9 +70,9 @@ export class UnbuiltIndex {
     const { format } = this.#index;
     const source = await KeySource.open(this.#context, {}).finally(() => (this.#nextSearch = undefined));
     for await (const stored of source.records(format)) {
-      const located = await this.#index.locate(format.shortKey(stored.key), stored);
-      if (located !== undefined && !(located instanceof InvalidValueError))
-        for (const entryKey of located.positions.keys()) holders.get(entryKey)?.push(located.record.key);
+      const key = format.shortKey(stored.key);
+      for (const entryKey of (await this.#index.positionsOfStored(key, stored)).keys())
+        holders.get(entryKey)?.push(key);
     }
   }
 

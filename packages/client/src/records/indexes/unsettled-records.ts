@@ -3,7 +3,6 @@ import { isUtf8 } from 'node:buffer';
 import type { GroupId, Versioned } from '@kvorum/common';
 import { equalBytes, groupOfKey, groupsOfPrefix } from '@kvorum/common';
 import type { IndexMark, IndexState } from '@kvorum/common/internal';
-import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { textDecoder } from '../../calls/boundary/results.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { KeySource } from './key-source.ts';
@@ -12,7 +11,6 @@ import type { Positions, StoredIndex } from './stored-index.ts';
 
 /** The most marked records that are read at once. */
 const READS_AT_ONCE = 128;
-const NO_POSITIONS: Positions = new Map();
 
 /** The state of each group at the moment up to which its marks have been read. Unregistered groups are missing. */
 export type States = ReadonlyMap<GroupId, IndexState>;
@@ -51,11 +49,9 @@ export class MarkedRecord {
     return this.#cached?.index === index ? this.#cached.positions : undefined;
   }
 
-  /** An invalid record has no positions. */
   async positionsIn(index: StoredIndex): Promise<Positions> {
     // The codec may keep or change the bytes that it is given.
-    const located = await index.locate(this.key, copyOf(this.stored));
-    const positions = located === undefined || located instanceof InvalidValueError ? NO_POSITIONS : located.positions;
+    const positions = await index.positionsOfStored(this.key, copyOf(this.stored));
     this.#cached = { index, positions };
     return positions;
   }

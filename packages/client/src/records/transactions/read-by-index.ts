@@ -40,7 +40,7 @@ export async function readByIndex<Output>(
   let invalid: InvalidValueError | undefined;
   const holderAmong = async (keys: readonly (string | undefined)[]): Promise<BucketEntry<Output> | undefined> => {
     const distinct = [...new Set(keys)].filter((key) => key !== undefined);
-    const locating = distinct.map(async (key) => index.locate(key, await reader.record(key)));
+    const locating = distinct.map(async (key) => index.locateAt(entryKey, key, await reader.record(key)));
     for (const located of await Promise.all(locating))
       if (located instanceof InvalidValueError) invalid ??= located;
       else if (located?.positions.has(entryKey) === true) return located.record;
