@@ -1,4 +1,4 @@
-/** The commands `keys` and `scan` list records, and the keys of indexes only on request. */
+/** The commands `keys`, `scan` and `count` cover records, and the keys of indexes only on request. */
 import { beforeAll, expect, it } from 'vitest';
 import { useCluster } from '@kvorum/test-support/cli/cluster-session';
 
@@ -22,6 +22,11 @@ it.each(['keys shop/', 'scan shop/', 'keys shop/ --snapshot'])('%s omits the ind
   expect(keysIn((await run(`${line} --limit 4`)).out)).toEqual(records.slice(0, 4));
   expect(keysIn((await run(`${line} --limit 2 --cursor shop/staff/ada`)).out)).toEqual(records.slice(2, 4));
   expect(keysIn((await run(`${line} --limit 3 --reverse`)).out)).toEqual(records.toReversed().slice(0, 3));
+});
+
+it('counts the keys of indexes only if the prefix names them', async () => {
+  expect((await run('count shop/')).out.trim()).toBe(String(records.length));
+  expect((await run("count 'shop/users#index#'")).out.trim()).toBe('3');
 });
 
 it('lists the index that the prefix names', async () => {

@@ -53,6 +53,7 @@ export type { SavedMarks } from './core/backup-blocks.ts';
 export type { BackupFacts } from './backup/check-backup.ts';
 export type { BackupEntry } from './backup/backup-file.ts';
 export { asStored, storedValueOf } from './calls/boundary/large-redis-values.ts';
+export { omittingIndexKeys } from './calls/options/omit-index-keys.ts';
 export { indexRootOf, indexSeparatorAfter, namesIndexKeys } from './records/indexes/index-listing.ts';
 export { unlessForeign } from './keys/reads/unless-foreign.ts';
 export type { WholeResult } from './keys/reads/whole-scan.ts';

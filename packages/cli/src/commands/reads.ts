@@ -3,6 +3,7 @@
  */
 import type { Fallback, GetOptions, GetResult, KeyResult, ReadLevel, ScanOptions } from '@kvorum/client';
 import { fallbacks, levelNames, parseLevel } from '@kvorum/client';
+import { omittingIndexKeys } from '@kvorum/client/internal';
 import type { Flags, Given } from '../arguments/command-arguments.ts';
 import { atMostOne, numberFlag } from '../arguments/command-arguments.ts';
 import type { FlagSpec } from '../arguments/command-spec.ts';
@@ -18,7 +19,7 @@ import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
 import { showValue, valueToJson } from '../text/show-value.ts';
 import type { ListedRange } from './without-index-keys.ts';
-import { withoutIndexKeys } from './without-index-keys.ts';
+import { asksForIndexKeys, withoutIndexKeys } from './without-index-keys.ts';
 
 const readFlags: readonly FlagSpec[] = [
   { name: '--level', value: 'LEVEL', summary: 'consistency level of this read: see "help level"' },
@@ -40,12 +41,12 @@ const listFlags: readonly FlagSpec[] = [
   { name: '--cursor', value: 'KEY', summary: 'continue after this key, the last one of the previous page' },
   ...rangeFlags,
 ];
-const rangeNotes = [
+const listNotes = [
   'PREFIX is not a pattern: "*" and "?" are ordinary characters.',
   'Keys are sorted bytewise and read in pages. Without --snapshot, concurrent writes may appear in',
   'later pages. --timeout applies to each page.',
+  'The keys of indexes are omitted, unless PREFIX contains "#index#".',
 ];
-const listNotes = [...rangeNotes, 'The keys of indexes are omitted, unless PREFIX contains "#index#".'];
 
 const get = defineCommand({
   name: 'get',
@@ -147,10 +148,11 @@ const count = defineCommand({
   arguments: [prefixArgument],
   flags: rangeFlags,
   example: 'count user:',
-  details: rangeNotes,
+  details: listNotes,
   parse: (given) => ({ range: parseRange(given), ...parseConsistency(given.flags) }),
   async run(args, context) {
-    const count = await context.client.count(await rangeOptions(args, context));
+    const options = await rangeOptions(args, context);
+    const count = await context.client.count(asksForIndexKeys(args.range) ? options : omittingIndexKeys(options));
     const warning = count === 0 ? patternHint('count', args.range.prefix) : undefined;
     return { json: { command: 'count', count }, lines: [String(count)], warning };
   },

@@ -9,6 +9,10 @@ export interface ListedRange extends ScanOptions {
   readonly to: Uint8Array | undefined;
 }
 
+export function asksForIndexKeys({ prefix, from, to }: ListedRange): boolean {
+  return [prefix, from, to].some(namesIndexKeys);
+}
+
 /**
  * Lists a range, and calls `onSkip` with the prefix of each omitted key or run of keys. A range that names index keys
  * is listed whole. `limit` counts only the listed keys.
@@ -19,7 +23,7 @@ export async function* withoutIndexKeys<Entry extends KeyResult>(
   onSkip: (root: Uint8Array) => void,
 ): AsyncGenerator<Entry> {
   let left = range.limit ?? Infinity;
-  if (left === 0 || [range.prefix, range.from, range.to].some(namesIndexKeys)) {
+  if (left === 0 || asksForIndexKeys(range)) {
     yield* scan(range);
     return;
   }

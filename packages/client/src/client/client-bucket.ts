@@ -1,7 +1,6 @@
 /** Implements a bucket: forwards each call to the client, with keys and values translated by its `BucketFormat`. */
 import type { Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { isIndexKey } from '@kvorum/common/internal';
 import { badArgument, badRequest, checkLimit, isPlainObject } from '../calls/options/arguments.ts';
 import type { Client } from './client.ts';
 import type { RevertOptions, RevertResult } from '../calls/history-calls.ts';
@@ -23,6 +22,7 @@ import type {
 } from '../calls/key-value.ts';
 import type { Attempt } from '../records/transactions/attempt.ts';
 import type { UpdateQueue } from '../records/transactions/update-queue.ts';
+import { omittingIndexKeys } from '../calls/options/omit-index-keys.ts';
 import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import type { MirrorOptions, Watch } from '../coordination/watch/watch.ts';
 import { withGivenValues } from '../keys/writes/idempotency-key.ts';
@@ -239,10 +239,9 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
       for await (const found of this.#client.scan({ ...range, cursor, limit: isOneScan ? undefined : left })) {
         cursor = found.key;
         const key = format.shortKey(found.keyText);
-        const isRecord = this.#indexed === undefined || !isIndexKey(key);
-        const entry = isRecord ? await format.entryOrError(key, found) : undefined;
-        if (entry === undefined || entry instanceof InvalidValueError) {
-          if (entry !== undefined) format.skip(entry);
+        const entry = await format.entryOrError(key, found);
+        if (entry instanceof InvalidValueError) {
+          format.skip(entry);
           hasSkipped = left !== Infinity && !isOneScan;
         } else {
           left -= 1;
@@ -281,7 +280,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   }
 
   async *history(options: BucketHistoryOptions = {}): AsyncGenerator<BucketHistoryEntry<Output>, void, undefined> {
-    for await (const entry of this.#client.history(this.#withTarget('history', options)))
+    for await (const entry of this.#client.history(omittingIndexKeys(this.#withTarget('history', options))))
       yield await decodeChange(this.#format, entry);
   }
 
@@ -395,7 +394,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     const full = (bound: string | undefined, what: string): string | undefined =>
       bound === undefined ? undefined : format.fullBound(bound, what);
     return {
-      ...options,
+      ...omittingIndexKeys(options),
       prefix: full(prefix, 'prefix'),
       from: full(from, 'from'),
       to: full(to, 'to'),

@@ -11,6 +11,7 @@ import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
 import { withGetter, withKeyText, withText } from '../calls/boundary/results.ts';
 import { timeSlice } from '../calls/boundary/time-slices.ts';
+import { omissionOf } from '../calls/options/omit-index-keys.ts';
 import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import type { HistoryEntry, HistoryOptions } from '../calls/history-calls.ts';
 import type { KeyScope } from '../calls/options/key-scope.ts';
@@ -104,6 +105,7 @@ export async function* readHistory(
   const range = key ? rangeOfKey(key) : keyScope.range(keyRange({ prefix }));
   const sinceWallMs = checkSince(since);
   const cached = context.core.layout ?? (await context.ready(options));
+  const omits = omissionOf(options);
   const filter = { ...filterOf(range, limit, sinceWallMs), isDetailed: true } as const;
   const subject = `${cached.clusterId} ${range.start.join()} ${key !== undefined}`;
   const given = cursor === undefined ? undefined : parseHistoryCursor(subject, cursor);
@@ -127,6 +129,7 @@ export async function* readHistory(
     if (next === undefined) return;
     const change = next.take();
     spent = [next];
+    if (omits?.(change.key) === true) continue;
     left -= 1;
     await timeSlice();
     yield entryOf(keyScope, change, next.address.group, subject, cursorOf(parts));

@@ -249,7 +249,7 @@ it('offers raw in a namespace, where a plain put still takes input', async () =>
   expect(shows.raw.raw).toBe(shows.raw);
 });
 
-/** Each kind of field has a schema, a stored form, and a value that a program assigns with the form that it must get. */
+/** Each kind of field has a schema, a stored form, and a value to assign with the form that it must get. */
 const kinds = {
   plain: [z.number(), (n) => n, (n) => [n, n]],
   scaled: [cents, (n) => n, (n) => [n, 'must be refused']],

@@ -40,3 +40,28 @@ it('names the key, the cause and the remedy of a record that does not decode', a
   const error = refusal('invalid-value', /"broken\/ada".* JSON.*; replace the record with put\(\), or delete it/);
   await expect(client.bucket('broken', { indexes }).reindex()).rejects.toMatchObject(error);
 });
+
+it('shows no index key in an enclosing bucket', async () => {
+  const shop = client.bucket('{shop}');
+  const users = client.bucket('{shop}/users', { indexes });
+  await using single = shop.watch();
+  await using batched = shop.watch();
+  await Promise.all([single.ready, batched.ready]);
+  await client.atomic().in(users).put('ada', { email: 'a' }).put('ben', { email: 'b' }).commit();
+  await users.touch('ada', 60_000);
+  const keys = ['users/ada', 'users/ben'];
+  const limit = 2;
+  for (const records of [shop.scan(), shop.scan({ limit }), shop.keys({ limit }), shop.keys({ snapshot: true })])
+    expect(await keysOf(records)).toEqual(keys);
+  expect(await shop.page({ limit })).toMatchObject({ records: { length: 2 }, cursor: undefined });
+  expect(await shop.count()).toBe(2);
+  expect(await keysOf(shop.history({ limit }))).toEqual(keys.toReversed());
+  await using mirror = await shop.mirror();
+  expect([mirror.size, mirror.invalid.size]).toEqual([2, 0]);
+
+  const events = keys.map((key, at) => ({ type: 'put', key, hasMore: at === 0 }));
+  const { value: first } = await single.next();
+  expect(single.cursor).toBe(first.cursor);
+  expect([first, (await single.next()).value]).toMatchObject(events);
+  expect((await batched.batches().next()).value).toMatchObject(events);
+});

@@ -4,7 +4,7 @@
  */
 import type { KeyResult } from '@kvorum/client';
 import { KvorumError } from '@kvorum/client';
-import { indexRootOf, storedValueOf } from '@kvorum/client/internal';
+import { omittingIndexKeys, storedValueOf } from '@kvorum/client/internal';
 import { badRequest } from '../errors.ts';
 import { withFolders } from '../folders.ts';
 import { bytesField, bytesFields } from '../json-bytes.ts';
@@ -116,7 +116,7 @@ const countKeys = route({
     const deadline = AbortSignal.timeout(timeoutMs);
     try {
       const range = { prefix, timeoutMs, signal: AbortSignal.any([signal, deadline]) };
-      return json({ count: await (indexKeys ? client.count(range) : countWithoutIndexKeys(client.keys(range))) });
+      return json({ count: await client.count(indexKeys ? range : omittingIndexKeys(range)) });
     } catch (cause) {
       if (!deadline.aborted) throw cause;
       throw new KvorumError(
@@ -127,12 +127,6 @@ const countKeys = route({
     }
   },
 });
-
-async function countWithoutIndexKeys(keys: AsyncIterable<KeyResult>): Promise<number> {
-  let count = 0;
-  for await (const { key } of keys) if (indexRootOf(key) === undefined) count += 1;
-  return count;
-}
 
 const deleteKeys = route({
   method: 'DELETE',

@@ -23,6 +23,7 @@ import type { AskForPage, Scanned } from './scan.ts';
 import { countGroups, scanGroups } from './scan.ts';
 import { runReads, wantsSnapshot } from './snapshot-reads.ts';
 import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { omissionOf } from '../../calls/options/omit-index-keys.ts';
 import { KeyScope } from '../../calls/options/key-scope.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
 import { addressesOf, GroupSplitError } from '../../core/routing/addresses.ts';
@@ -54,7 +55,12 @@ export async function* scanKeys(scope: ClientScope, options: ScanOptions): Async
 
 export async function countKeys({ context, keyScope }: ClientScope, options: RangeOptions): Promise<number> {
   refuseUnknownOptions('count', options, known.range);
-  const wanted = { range: keyScope.range(keyRange(options)), reverse: false, limit: Infinity };
+  const wanted = {
+    range: keyScope.range(keyRange(options)),
+    reverse: false,
+    limit: Infinity,
+    omits: omissionOf(options),
+  };
   const { groups, ask, snapshot } = await sourceOf(context, options);
   try {
     return await countGroups(groups, ask, wanted);
@@ -69,7 +75,12 @@ async function* scan(
   detail: ScanDetail,
 ): AsyncGenerator<Scanned, void, undefined> {
   const range = keyScope.range(scanRange(options));
-  const wanted = { range, reverse: options.reverse === true, limit: checkLimit(options.limit) };
+  const wanted = {
+    range,
+    reverse: options.reverse === true,
+    limit: checkLimit(options.limit),
+    omits: omissionOf(options),
+  };
   const { groups, ask, snapshot } = await sourceOf(context, options);
   try {
     for await (const entry of scanGroups(groups, ask, wanted, detail)) {

@@ -18,6 +18,8 @@ export interface PartOfRange {
   readonly limit: number;
   /** How many keys the consumer is likely to take, if it may take more. It sizes each group's first page. */
   readonly likelyKeys?: number | undefined;
+  /** Selects the keys that are neither returned nor counted. */
+  readonly omits?: ((key: Uint8Array) => boolean) | undefined;
 }
 
 /** What the merge needs of a page's entry. */
@@ -82,7 +84,7 @@ class Part<Entry extends Keyed> {
     const { start, end } = this.#left;
     const { reverse } = this.#wanted;
     if (this.#ahead.length === 0) this.#ahead = pagesIn(await this.#ask(this.#address, this.#queryFor(this.#left)));
-    const page = this.#ahead.shift() as GroupPage<Entry>;
+    const page = this.#withoutOmitted(this.#ahead.shift() as GroupPage<Entry>);
     this.#keys += page.count;
     this.#left = page.next && (reverse ? { start, end: page.next } : { start: page.next, end });
     this.#keysMax = PAGE_KEYS_MAX;
@@ -90,6 +92,13 @@ class Part<Entry extends Keyed> {
     this.#names = page.entries.map(({ key }) => bytesToMapKey(key));
     this.#place = 0;
     return page;
+  }
+
+  #withoutOmitted(page: GroupPage<Entry>): GroupPage<Entry> {
+    const { omits } = this.#wanted;
+    if (omits === undefined) return page;
+    const entries = page.entries.filter(({ key }) => !omits(key));
+    return { ...page, entries, count: entries.length };
   }
 
   #queryFor({ start: key, end }: KeyRange): ScanQuery {
@@ -144,9 +153,10 @@ export async function countGroups(
   ask: AskForPage,
   wanted: PartOfRange,
 ): Promise<number> {
+  const detail = wanted.omits === undefined ? 'count' : 'keys';
   const counts = groups.map(async (group) => {
     let count = 0;
-    for await (const page of pagesOf(new Part(group, ask, wanted, 'count'))) count += page.count;
+    for await (const page of pagesOf(new Part(group, ask, wanted, detail))) count += page.count;
     return count;
   });
   return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);

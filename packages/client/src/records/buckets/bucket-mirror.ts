@@ -6,6 +6,7 @@
  * most one change per key waits.
  */
 import type { KvorumError } from '@kvorum/common';
+import { isIndexKey } from '@kvorum/common/internal';
 import { callReporting, Listeners } from '../../coordination/watch/listeners.ts';
 import { forEachInSlices } from '../../calls/boundary/time-slices.ts';
 import type { OpenMirror } from '../../coordination/watch/open-mirror.ts';
@@ -83,6 +84,7 @@ export class DecodedMirror<Value> implements BucketMirror<Value> {
 
   /** The source reports a whole transaction or reload synchronously, so no step starts in the middle of one. */
   #enqueue(fullKey: string, change: Change): void {
+    if (isIndexKey(fullKey)) return;
     if (this.#waiting.size === 0) this.#step = this.#step.then(() => this.#takeStep());
     this.#waiting.set(this.#format.shortKey(fullKey), change);
   }

@@ -224,6 +224,7 @@ export interface BucketMirror<Value> extends AsyncDisposable {
  * The keys under `NAME/`, with typed values. Reads return `Output` and writes take `Input`; they differ only if the
  * schema transforms values. Methods behave like those of {@link Client}, take keys without the prefix, and reject with
  * an {@link InvalidValueError} for a value that fails the codec or schema.
+ * Reads omit the keys of nested buckets' indexes.
  *
  * A write of a record that you have read changes only what you changed: everything else, including the TTL, stays as
  * stored. Such a write also takes `Output`. If the change cannot be stored faithfully, the write rejects with an
@@ -349,7 +350,7 @@ export interface Bucket<Output = unknown, Input = Output> {
   page(options?: BucketRangeOptions & PageOptions): Promise<RecordPage<Output>>;
   /** Iterates over the bucket's keys. It reads no values, so it includes the keys whose values are invalid. */
   keys(options?: BucketScanOptions): AsyncIterableIterator<Omit<BucketResult<Output>, 'value'>>;
-  /** Counts the bucket's keys. It reads no values, so it includes the keys whose values are invalid. */
+  /** Counts what `keys` returns. */
   count(options?: BucketRangeOptions): Promise<number>;
   /**
    * Iterates over the retained changes, newest first. It continues past invalid values, such as those of an earlier

@@ -32,7 +32,7 @@ const WILL_FAIL = Symbol('willFail');
 
 type Options = Omit<GuardOptions, 'guard'> & Pick<RunOptions, typeof ON_PROGRESS> & { readonly [WILL_FAIL]?: true };
 
-/** Returns the options of a command with a check that is known to fail. Its values get no entries, and may be invalid. */
+/** Marks a command with a check that is known to fail. Its values get no entries, and may be invalid. */
 export function expectingRejection<Given extends GuardOptions>(options: Given): Given {
   return { ...options, [WILL_FAIL]: true };
 }
