@@ -95,9 +95,9 @@ export class HistoryTable implements Table {
     return this.purges.some((purge) => change.revision < purge.revision && namesRecordIn(purge, change.key, holders));
   }
 
-  /** Whether the change's key belongs to the group now. A parent's segments also hold the keys of its descendants. */
-  belongsTo(change: SegmentCursor, group: GroupId = this.group): boolean {
-    return this.placement === undefined ? group === this.group : change.heirIn(this.placement) === group;
+  /** Whether the segment began before the last split, and so also holds the keys of other groups. */
+  precedesSplit(segment: number): boolean {
+    return segment < (this.summary.lineage?.firstSegments.at(-1) ?? 0);
   }
 
   /**

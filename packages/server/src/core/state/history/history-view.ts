@@ -91,8 +91,10 @@ export class HistoryView {
     return this.#summary.pending.has(revision);
   }
 
-  belongsTo(change: SegmentCursor, group?: GroupId): boolean {
-    return this.#table.belongsTo(change, group);
+  /** Whether the change's key belongs to the group now. A parent's segments also hold the keys of its descendants. */
+  belongsTo(change: SegmentCursor, group: GroupId = this.#table.group): boolean {
+    const { placement } = this.#table;
+    return placement === undefined ? group === this.#table.group : change.heirIn(placement) === group;
   }
 
   isPurged(change: SegmentCursor): boolean {

@@ -3,7 +3,7 @@
  *
  * A purged change loses its values. From cluster version 9, it also loses its key, unless that key still exists and is
  * no index entry. The files have the name of such a key anyway, and the revert of a prefix must report that it cannot
- * restore the key.
+ * restore the key. A change from before a split keeps such a key too, because the key may exist in another group.
  */
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import { hasRule, isEntryKey } from '@kvorum/common/internal';
@@ -26,7 +26,7 @@ interface Swept {
 
 /**
  * Returns the segments that these steps visit, newest first from below the number `end`, and the map keys of their
- * purged keys that still exist. Throws `COLD`.
+ * purged keys that may still exist. Throws `COLD`.
  */
 export function planSweep(
   { history, keys }: Swept,
@@ -36,6 +36,7 @@ export function planSweep(
 ): { segments: Uint8Array[]; present: Set<string> } {
   const segments: Uint8Array[] = [];
   const purged = new Set<string>();
+  const present = new Set<string>();
   for (let number = end - 1, bytes = 0; bytes + LOOKUP_BYTES * purged.size < steps * STEP_BYTES; number -= 1) {
     const segment = history.segment(number);
     if (segment === undefined) break;
@@ -43,9 +44,9 @@ export function planSweep(
     bytes += Math.max(segment.bytes.length, SEGMENT_BYTES_MIN);
     if (!hasRule(header, 'purgedNames')) continue;
     for (const change = new SegmentCursor(segment.bytes); change.next();)
-      if (history.isInPurgedRange(change) && !isEntryKey(change.key)) purged.add(bytesToMapKey(change.key));
+      if (history.isInPurgedRange(change) && !isEntryKey(change.key))
+        (history.precedesSplit(number) ? present : purged).add(bytesToMapKey(change.key));
   }
-  const present = new Set<string>();
   overlap(purged, (name) => keys.get(mapKeyToBytes(name)) && present.add(name));
   return { segments, present };
 }
@@ -67,14 +68,8 @@ export function sweepSegments(swept: Swept, end: number, steps: number, context:
       copy ??= history.editSegment(end) as Uint8Array;
       change.eraseIn(copy);
       if (change.ordinal >= 0 && history.defersIn(end)) history.previous.erase(end, change.ordinal);
-      if (losesKey) forget(history, change, copy);
+      if (losesKey) change.forgetIn(copy);
     }
   }
   return end > history.summary.firstStored ? end : 0;
-}
-
-/** A key that a split has moved may still exist in its new group, so no revert may undo its change any more. */
-function forget(history: HistoryTable, change: SegmentCursor, copy: Uint8Array): void {
-  if (!history.belongsTo(change) && !isEntryKey(change.key)) history.summary.timeline?.onLost(change.wallMs);
-  change.forgetIn(copy);
 }
