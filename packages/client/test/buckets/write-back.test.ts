@@ -206,6 +206,13 @@ it.each([
     { a: epoch.toJSON(), b: 0 },
   ],
   ['a clamped number', z.number().transform((n) => Math.min(n, 1)), 1, () => 2, 2],
+  [
+    'a text whose output differs at each read',
+    z.string().transform((text) => ({ show: () => text })),
+    'a',
+    (old) => old,
+    'a',
+  ],
   ['the input of an instance', money, 1, () => 2, 2],
   [
     'the source of a stored field',

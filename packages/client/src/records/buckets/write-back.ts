@@ -3,7 +3,7 @@
  *
  * Standard Schema does not describe a schema's fields, so the result of merge.ts is validated. Each stored field must
  * then read back as the application has returned it, with these exceptions:
- * - The schema ignores an untouched field, as when it computes the field from others.
+ * - An untouched field differs at each read, or the schema ignores it, as when it computes the field from others.
  * - A changed field passes a second validation unchanged, like a trimmed text, or fails it, like a text that has
  *   become an array. The returned value can then only have been meant as input.
  */
@@ -36,7 +36,7 @@ export function* writeBack(forms: ValueForms, original: Original, returned: Valu
   const refuse = (path: Path, cause: string) => refusal(forms, path, cause);
   const merge = new Merge(yield* completedValue(original), original.output, returned, refuse);
   const written = yield* withDoubtful(forms, merge, yield* encodeMerged(forms, merge));
-  yield* verify(forms, merge, written, returned.value);
+  yield* verify(forms, original, merge, written, returned.value);
   const filled = filledIn(merge.value, written.output).filter(
     ({ parent, name, replacesNull }) => !replacesNull || merge.originAt([...parent, name]) !== 'stored',
   );
@@ -113,7 +113,13 @@ function* reread(forms: ValueForms, earlier: Written, bytes: Uint8Array): Valida
   return bytes === earlier.bytes ? earlier : { bytes, output: yield* outputOf(forms, bytes) };
 }
 
-function* verify(forms: ValueForms, merge: Merge, written: Written, returned: unknown): Validating<void> {
+function* verify(
+  forms: ValueForms,
+  original: Original,
+  merge: Merge,
+  written: Written,
+  returned: unknown,
+): Validating<void> {
   const found = differences(returned, written.output);
   if (found.length === 0) return;
   const value = forms.decode(written.bytes);
@@ -129,7 +135,7 @@ function* verify(forms: ValueForms, merge: Merge, written: Written, returned: un
     if (parts.length === 0) continue;
     const isIgnored = origin !== 'new' && (yield* effectOf(({ right }) => otherThan(right))) === 'none';
     if (origin === 'stored') {
-      if (isIgnored) continue;
+      if (isIgnored || (yield* varyAtEachRead(original, parts))) continue;
       throw refusal(forms, path, 'the change would alter how this untouched field reads');
     }
     if (isIgnored && (yield* effectOf(() => undefined)) === 'none')
@@ -144,6 +150,11 @@ function* verify(forms: ValueForms, merge: Merge, written: Written, returned: un
     if (second === 'change' || (second === 'rejection' && isScaled))
       throw refusal(forms, path, 'the schema would transform the new value, which may be its output already');
   }
+}
+
+function* varyAtEachRead({ forms, bytes, output }: Original, parts: readonly Difference[]): Validating<boolean> {
+  const varying = new Set(differences(output.value, yield* outputOf(forms, bytes)).map(({ at }) => at));
+  return parts.every(({ at }) => varying.has(at));
 }
 
 /** Validates a value with other inputs at the paths of `parts`, and compares the output. */
