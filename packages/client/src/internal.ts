@@ -63,7 +63,7 @@ export { forEachInSlices } from './calls/boundary/time-slices.ts';
 export { KeyQueue } from './calls/key-queue.ts';
 export { nextAction } from './core/procedures/contention.ts';
 export { bufferedBytesOf } from './coordination/watch/open-watch.ts';
-export { ALL_ATTACHMENTS_SAVED, DURING_RESTORE, SALVAGED } from './core/backup-blocks.ts';
+export { ALL_ATTACHMENTS_SAVED, DURING_RESTORE, REDIS_DATABASE_1, SALVAGED } from './core/backup-blocks.ts';
 export { eventFlagsIn, type SavedSettings, settingsBlocks } from './core/backup-settings.ts';
 export { ageOf, hasExpired, ttlAfter } from './backup/restored-ttls.ts';
 export { countUserKeys, keyCounts } from './backup/key-counts.ts';

@@ -51,6 +51,7 @@ export {
   EVENT_NONCE_BYTES,
   hiddenKinds,
   KEYSPACE_EVENTS_KEY,
+  REDIS_DATABASE_1_KEY,
   hiddenPrefixes,
   isEvent,
   isHidden,

@@ -146,8 +146,10 @@ async function serve(cluster: LocalCluster, flags: Flags, mode: Mode, signal: Ab
 /** The standard output of a script holds only its results. The dashboard's token appears there only at a prompt. */
 function printAddresses({ redisUrl, redisAddresses }: LocalCluster, { link }: ControlServer, mode: Mode): void {
   const { stdout, stderr } = process;
-  if (redisUrl !== undefined)
-    (mode === 'script' ? stderr : stdout).write(`Redis: ${redisUrl}\nSentinels: ${redisAddresses.join(',')}\n`);
+  if (redisUrl !== undefined) {
+    const lines = [`Redis: ${redisUrl}`, `Redis for caches: ${redisUrl}/1`, `Sentinels: ${redisAddresses.join(',')}`];
+    (mode === 'script' ? stderr : stdout).write(`${lines.join('\n')}\n`);
+  }
   (mode === 'prompt' ? stdout : stderr).write(`Dashboard: ${link}\n`);
 }
 

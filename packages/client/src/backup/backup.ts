@@ -9,7 +9,7 @@ import { KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import type { TokenSet } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
 import type { MarksBlock } from '../core/backup-blocks.ts';
-import { DURING_RESTORE } from '../core/backup-blocks.ts';
+import { DURING_RESTORE, REDIS_DATABASE_1 } from '../core/backup-blocks.ts';
 import type { SavedSettings } from '../core/backup-settings.ts';
 import { hasLog } from '../core/data-path/admission.ts';
 import type { ClientCore } from '../core/index.ts';
@@ -104,6 +104,7 @@ interface Settings extends ExportSettings {
   readonly onKind: (kind: BackupKind, warning?: string) => void;
   readonly readValue: ReadValue;
   readonly readClusterSettings: () => Promise<SavedSettings>;
+  readonly usesDatabase1: () => Promise<boolean>;
   readonly notices: WaitNotices;
   readonly restoreProbe: RestoreProbe;
 }
@@ -160,6 +161,8 @@ export async function* backupOf(
   if (isWhole) yield encodeBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
   const { hasSeenRestore } = settings.restoreProbe;
   if (hasSeenRestore) yield encodeBlock({ type: 'group', group: DURING_RESTORE });
+  if (await retryAsync(retries(settings), settings.usesDatabase1, settings.signal))
+    yield encodeBlock({ type: 'group', group: REDIS_DATABASE_1 });
   const settingsWarning = yield* settingsSection;
   const tokens = await retryAsync(retries(settings), readTokens, settings.signal);
   yield encodeBlock({ type: 'end', groups: totals.groups, keys: totals.keys, tokens, quotas: layout.quotas });

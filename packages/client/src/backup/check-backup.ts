@@ -3,7 +3,7 @@ import type { GroupId, Version } from '@kvorum/common';
 import type { Quota, TokenSet } from '@kvorum/common/internal';
 import { bucketPrefixOf, isHidden, isRecordOf } from '@kvorum/common/internal';
 import type { SavedMarks } from '../core/backup-blocks.ts';
-import { DURING_RESTORE, SALVAGED } from '../core/backup-blocks.ts';
+import { DURING_RESTORE, REDIS_DATABASE_1, SALVAGED } from '../core/backup-blocks.ts';
 import type { SavedSettings } from '../core/backup-settings.ts';
 import { badRequest } from '../calls/options/arguments.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
@@ -40,6 +40,8 @@ export interface BackupFacts {
   readonly isSalvaged?: true;
   /** Present if the cluster had an unfinished restore. */
   readonly isDuringRestore?: true;
+  /** Present if the store's `redisUrl` named database 1. */
+  readonly usesDatabase1?: true;
   /** The data groups of which a salvage found no replica. Present if there is one. */
   readonly lostGroups?: readonly GroupId[];
   readonly tokens?: TokenSet;
@@ -81,6 +83,7 @@ export async function checkBackup(
   let revision = 0;
   let isSalvaged = false;
   let isDuringRestore = false;
+  let usesDatabase1 = false;
   let isSectionNew = false;
   let hasTtls = false;
   let hasHiddenKeys = false;
@@ -101,6 +104,7 @@ export async function checkBackup(
         hasAllAttachments ||= block.group === ALL_ATTACHMENTS_SAVED;
         isSalvaged ||= block.group === SALVAGED;
         isDuringRestore ||= block.group === DURING_RESTORE;
+        usesDatabase1 ||= block.group === REDIS_DATABASE_1;
         section += 1;
         ofSection = 0;
         userKeysOfSection = 0;
@@ -155,6 +159,7 @@ export async function checkBackup(
     ...(missing.length > 0 && { missing }),
     ...(isSalvaged && { isSalvaged }),
     ...(isDuringRestore && { isDuringRestore }),
+    ...(usesDatabase1 && { usesDatabase1 }),
     ...(end.lostGroups && { lostGroups: end.lostGroups }),
     ...(end.tokens && { tokens: end.tokens }),
     ...(end.quotas && { quotas: end.quotas }),

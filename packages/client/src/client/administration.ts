@@ -14,6 +14,7 @@ import { badRequest, checkFlag, checkSignal } from '../calls/options/arguments.t
 import type { BackupKind } from '../backup/check-backup.ts';
 import type { BackupOptions, RestoreOptions, TakeBackupOptions } from '../backup/backup.ts';
 import { backupOf, TAKEN_DURING_RESTORE, warningOf } from '../backup/backup.ts';
+import { restoreRedisDatabase, usesDatabase1 } from '../backup/redis-database.ts';
 import { restoreMarks } from '../backup/saved-marks.ts';
 import type { SettingsOutcome } from '../backup/saved-settings.ts';
 import { readClusterSettings, restoreClusterSettings } from '../backup/saved-settings.ts';
@@ -100,6 +101,7 @@ export async function* backUp(
     needsSnapshot,
     readValue,
     readClusterSettings: () => readClusterSettings(context, layout, { signal, timeoutMs }),
+    usesDatabase1: () => usesDatabase1(context, { signal, timeoutMs }),
     restoreProbe: new RestoreProbe({
       core: context.core,
       seeds: [],
@@ -167,6 +169,7 @@ export async function restore(
       freeDeleted: () => freeDeletedIfEmpty(context, { timeoutMs, signal }),
       fence: (groups) => fenceForRestore(execute, groups, backup, context.clock.wallMs()),
       prepareSettings: async () => {
+        await restoreRedisDatabase(context, backup.usesDatabase1 === true, { timeoutMs, signal });
         const saved = backup.settings ?? DEFAULT_SETTINGS;
         if (wantsSettings) outcome = await restoreClusterSettings(context, saved, notes, { timeoutMs, signal });
       },

@@ -30,6 +30,7 @@
  *   after a section's instant.
  * - 65532: the settings that differ from their defaults (backup-settings.ts). Its one page has the key `history`, with
  *   the history's policy as on the wire, and `keyspace-events`, with the flags. Readers ignore other keys.
+ * - 65531, empty: the store's `redisUrl` named database 1.
  */
 import type { GroupId, PageEntry, Reader, Version } from '@kvorum/common';
 import {
@@ -91,6 +92,8 @@ export const SALVAGED: GroupId = 0xfffe;
 
 /** The id of a third such section. The cluster had an unfinished restore, so an absent key proves nothing either. */
 export const DURING_RESTORE: GroupId = 0xfffd;
+/** The id of an empty section, which says that the store's `redisUrl` named database 1. */
+export const REDIS_DATABASE_1: GroupId = 0xfffb;
 
 const MAGIC = 'kvorum backup';
 const HEADER_FORMAT = 1;

@@ -43,6 +43,7 @@ function releasing(server: EmbeddedServer, openTransport: OpenTransport): OpenTr
     return {
       ...transport,
       serveRedis: () => server.serveRedis(),
+      onRedisDatabase: (isDatabase1) => (server.usesDatabase1 = isDatabase1),
       closed: async (timeoutMs) => {
         await transport.closed(timeoutMs);
         const released = server.release();

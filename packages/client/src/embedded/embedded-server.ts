@@ -23,6 +23,8 @@ import { RedisAccess } from './redis-access.ts';
 const RESTART_PAUSE_MS = 5000;
 
 export class EmbeddedServer {
+  /** Whether `redisUrl` names database 1. The opener reads this from the store. */
+  usesDatabase1 = false;
   readonly #directory: Directory;
   #redis: RedisAccess | undefined;
   /** With `redis`, the application has `redisUrl`, which cannot follow a change of the port. */
@@ -45,7 +47,7 @@ export class EmbeddedServer {
   }
 
   get redisUrl(): string | undefined {
-    return this.#redis?.url;
+    return this.#redis && this.#redis.url + (this.usesDatabase1 ? '/1' : '');
   }
 
   get isFinalized(): boolean {

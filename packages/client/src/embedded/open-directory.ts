@@ -1,5 +1,6 @@
 /** Opens a directory for an application, for `open` of `kvorum/local`. */
 import type { HoldOptions } from '@kvorum/common/internal';
+import { REDIS_DATABASE_1_KEY } from '@kvorum/common/internal';
 import { KeepAlive } from '../adapters/keep-alive.ts';
 import { callError } from '../calls/boundary/call-error.ts';
 import type { Client, ConnectOptions } from '../client/client.ts';
@@ -8,19 +9,21 @@ import { ownerToActAs } from './directory.ts';
 import { embeddedClient } from './embedded-client.ts';
 import { EmbeddedServer } from './embedded-server.ts';
 
-/** A directory is finalized only once, and the timeout of the application's calls may be too short for that. */
-const FINALIZE_TIMEOUT_MS = 30_000;
+/** The timeout of the application's calls may be too short for a server that has just started. */
+const OPEN_TIMEOUT_MS = 30_000;
 
 /** With `hold.redis`, the client has the property `redisUrl`. */
 export async function openDirectory(directory: Directory, hold: HoldOptions, options: ConnectOptions): Promise<Client> {
   const server = new EmbeddedServer({ ...directory, user: ownerToActAs(directory.path), mayRunAsRoot: true }, hold);
   const { signal } = options;
+  const patiently = { signal, timeoutMs: OPEN_TIMEOUT_MS };
   let client: Client | undefined;
   try {
     client = await embeddedClient(server, options, new KeepAlive());
     await client.ready({ signal });
     // The only node runs this release, so an upgrade is complete.
-    if (!server.isFinalized) await client.cluster.finalize({ signal, timeoutMs: FINALIZE_TIMEOUT_MS });
+    if (!server.isFinalized) await client.cluster.finalize(patiently);
+    if (hold.redis) server.usesDatabase1 = (await client.get(REDIS_DATABASE_1_KEY, patiently)) !== undefined;
   } catch (error) {
     await client?.close();
     throw callError(error, 'open');

@@ -53,6 +53,14 @@ export const UNLINKED_NOTES = `${hiddenKinds.temporary}u`;
  */
 export const KEYSPACE_EVENTS_KEY: Uint8Array = mapKeyToBytes(`${hiddenKinds.temporary}{e}notify`);
 
+/**
+ * Exists if the store's `redisUrl` names database 1. The first start of a directory's server writes it, and a restore
+ * sets it as it was in the backup's store.
+ *
+ * @internal
+ */
+export const REDIS_DATABASE_1_KEY: Uint8Array = mapKeyToBytes(`${hiddenKinds.temporary}{n}redis-database-1`);
+
 /** The length of an attachment id with its braces. @internal */
 export const ATTACHMENT_ID_BYTES = 18;
 /** @internal */

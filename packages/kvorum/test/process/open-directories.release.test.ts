@@ -99,6 +99,8 @@ test("the guide's steps make a directory the first node of a cluster that surviv
     procedure.define({ [example]: String(port), [`${HOST}:${example}`]: `${HOST}:${port}` });
     addresses.push(`${HOST}:${port}`);
   }
+  const redisPorts = [await freePort(), await freePort(), await freePort()];
+  redisPorts.forEach((port, at) => procedure.define({ [6379 + at]: String(port) }));
   const servers = addresses.map(() => bench.start(...procedure.nextWords().slice(2)));
   await Promise.all(servers.slice(1).map((server) => server.logged(/spare/)));
   while (procedure.remaining.length > 0)

@@ -70,6 +70,7 @@ test('another user reaches neither the server, nor its Redis port, nor its files
 
   const own = new Redis(url.href);
   bench.atEnd(() => own.disconnect());
+  await own.select(0);
   expect(await own.mget('secret', 'planted')).toEqual(['swordfish', null]);
   expect(await own.call('sentinel', 'get-master-addr-by-name', 'kvorum')).toEqual([HOST, url.port]);
 });

@@ -30,6 +30,7 @@ test('openers share a server, which gets a Redis port on demand and ends with th
   await first.close();
   const redis = new Redis(second.redisUrl as string);
   bench.atEnd(() => redis.disconnect());
+  await redis.select(0);
   expect(await redis.get('city')).toBe('Lund');
   expect(ownerOf(directory)).toBe(server);
   await redis.quit();

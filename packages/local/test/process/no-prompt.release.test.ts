@@ -70,6 +70,7 @@ describe.runIf(isLinux)('kvorum local --no-prompt', () => {
       .map((address) => Number(address.split(':')[1]));
     expect(new Set(ports).size).toBe(3);
     expect(valueOf('Redis')).toBe(`redis://127.0.0.1:${ports[0]}`);
+    expect(valueOf('Redis for caches')).toBe(`${valueOf('Redis')}/1`);
     for (const port of ports) {
       using redis = await RespClient.open(port);
       expect(await redis.call('set', 'a', '1')).toBe('+OK\r\n');

@@ -3,6 +3,7 @@
  *
  * State: the embedding, which is set before server.ts is loaded.
  */
+import type { Client } from '@kvorum/client';
 import type { Logger } from '@kvorum/common';
 import type { PortClaim } from '../adapters/http/port-claim.ts';
 import type { DataDirectory } from '../adapters/storage/data-directory.ts';
@@ -12,6 +13,8 @@ import type { Failure } from './start-failure.ts';
 
 export interface EmbeddedServer {
   readonly node: Node;
+  /** Creates a client with the node's rights. */
+  connect(): Promise<Client>;
   /** Opens the Redis port. Call it at most once. */
   serveRedis(port: number, isPassword: PasswordCheck): Promise<RedisPort>;
 }

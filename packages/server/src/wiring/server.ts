@@ -332,6 +332,8 @@ async function startServer(flags: ServerFlags, logger: ThrottledLogger): Promise
   );
   await embedding?.onStarted({
     node,
+    connect: async () =>
+      (await import('./callers.ts')).ownClientOf({ node, address, tls: undefined, registry, memory }),
     serveRedis: async (port, isPassword) => {
       const late = await serveRedis(port, isPassword);
       // The node's own address is a placeholder, which must not reach a Sentinel client.

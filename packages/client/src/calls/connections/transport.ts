@@ -18,6 +18,8 @@ export interface Transport {
   readonly credentials?: (() => DialCredentials) | undefined;
   /** Present for a directory. Opens its server's Redis port, and resolves with a function for the current login. */
   serveRedis?(): Promise<() => RedisLogin>;
+  /** Present for a directory. A restore has set the database of `redisUrl`. */
+  onRedisDatabase?(isDatabase1: boolean): void;
   /** Why the last connection to the address failed, if that is known. */
   trouble(address: Address): DialTrouble | undefined;
   /** Resolves once every connection has closed, or was cut off after `timeoutMs`. */

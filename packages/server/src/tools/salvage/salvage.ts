@@ -26,6 +26,7 @@ import {
   ALL_ATTACHMENTS_SAVED,
   countUserKeys,
   DURING_RESTORE,
+  REDIS_DATABASE_1,
   eventFlagsIn,
   keyCounts,
   SALVAGED,
@@ -34,7 +35,14 @@ import {
 import { writeNewFile } from '@kvorum/client/new-file';
 import type { GroupId } from '@kvorum/common';
 import { groupOfKey, METADATA_GROUP } from '@kvorum/common';
-import { dataGroups, DEFAULT_HISTORY_POLICY, hasRule, KEYSPACE_EVENTS_KEY, nodeNames } from '@kvorum/common/internal';
+import {
+  dataGroups,
+  DEFAULT_HISTORY_POLICY,
+  hasRule,
+  KEYSPACE_EVENTS_KEY,
+  nodeNames,
+  REDIS_DATABASE_1_KEY,
+} from '@kvorum/common/internal';
 import { DATA_PARTS } from '../../adapters/storage/data-parts.ts';
 import { checkCollections } from './collections.ts';
 import { Damage } from './damage.ts';
@@ -174,6 +182,8 @@ async function writeBackup(
     }
     yield encodeBackupBlock({ type: 'group', group: SALVAGED });
     if (hasUnfinishedRestore) yield encodeBackupBlock({ type: 'group', group: DURING_RESTORE });
+    if (groups.get(groupOfKey(layout, REDIS_DATABASE_1_KEY))?.get(REDIS_DATABASE_1_KEY) !== undefined)
+      yield encodeBackupBlock({ type: 'group', group: REDIS_DATABASE_1 });
     // Without this section, `verify` and `restore` name the links that have no pages, and restore none of them.
     if (collections.torn.length === 0 && hasRule(layout, 'hiddenKeys'))
       yield encodeBackupBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });

@@ -1,0 +1,31 @@
+/**
+ * Carries the database of `redisUrl` through a backup. It tells where the store's Redis data is, so unlike a setting it
+ * needs no admin, and cannot be left out. Stateless.
+ */
+import { REDIS_DATABASE_1_KEY } from '@kvorum/common/internal';
+import { resultIn } from '../calls/boundary/results.ts';
+import type { ClientContext } from '../calls/context.ts';
+import type { CallOptions } from '../calls/key-value.ts';
+import { hasLog } from '../core/data-path/admission.ts';
+import { PageStore } from '../history/pages/page-store.ts';
+
+export async function usesDatabase1(context: ClientContext, options: CallOptions): Promise<boolean> {
+  if (!hasLog(context.core.layout ?? (await context.ready(options)))) return false;
+  return (await new PageStore(context, options).get(REDIS_DATABASE_1_KEY)) !== undefined;
+}
+
+export async function restoreRedisDatabase(
+  context: ClientContext,
+  isDatabase1: boolean,
+  options: CallOptions,
+): Promise<void> {
+  if (!hasLog(context.core.layout ?? (await context.ready(options)))) return;
+  if ((await usesDatabase1(context, options)) !== isDatabase1) {
+    const key = REDIS_DATABASE_1_KEY;
+    const command = isDatabase1
+      ? { type: 'put' as const, key, value: new Uint8Array() }
+      : { type: 'delete' as const, key };
+    resultIn((await context.submit(command, options)).reply);
+  }
+  context.connections.transport.onRedisDatabase?.(isDatabase1);
+}
