@@ -54,7 +54,7 @@ function rig() {
   direct.pop()?.answerAs({ clusterId: 'ours', node: 1 });
   events.length = 0;
   const dial = () => nodes.dial(advertised, handlers);
-  return { clock, direct, relayed, events, host, dial, connection: dial() };
+  return { clock, direct, relayed, events, host, nodes, handlers, dial, connection: dial() };
 }
 
 it('uses no relay when the address works', () => {
@@ -82,7 +82,28 @@ it('opens no connection to another cluster if a new layout drops the address dur
   const stranger = { clusterId: 'theirs', node: 2 };
   direct[0]?.answerAs(stranger);
   for (const attempt of relayed) attempt.answerAs(stranger);
-  expect(events).toEqual(['expected n2 of cluster ours, but reached cluster theirs']);
+  expect(events).toEqual(['expected a node of cluster ours, but reached cluster theirs']);
+});
+
+it.each([
+  [{ clusterId: 'theirs', node: 2 }, 'expected a node of cluster ours, but reached cluster theirs'],
+  [{ clusterId: '', node: 0 }, 'expected a node of cluster ours, but reached a server that is not a member'],
+  [{ clusterId: 'ours', node: 3 }, 'open'],
+])('requires the cluster at an address that has left the layout: %o', (identity, event) => {
+  const { direct, events, host, dial } = rig();
+  host.layout = () => ({ ...layout, epoch: 2, nodes: [] });
+  dial();
+  direct[1]?.answerAs(identity);
+  expect(events).toEqual([event]);
+});
+
+it('finds a connection outdated that reached another cluster before the first layout', () => {
+  const { direct, host, nodes, handlers } = rig();
+  host.layout = () => undefined;
+  nodes.dial(seed, handlers);
+  direct[1]?.answerAs({ clusterId: 'theirs', node: 1 });
+  host.layout = () => layout;
+  expect(nodes.isOutdated(seed)).toBe(true);
 });
 
 it('asks a server for its identity if the handshake has none', () => {

@@ -2,7 +2,7 @@
  * Establishes which node is at the other end of a connection before the connection is used. The server says so in the
  * handshake. If a proxy drops those headers, the node is asked for its status.
  */
-import type { Connection, ConnectionHandlers, NodeIdentity } from '@kvorum/common';
+import type { Connection, ConnectionHandlers, NodeId, NodeIdentity } from '@kvorum/common';
 import { decodeIdentityReply, encodeIdentityRequest, nodeName } from '@kvorum/common';
 
 export interface IdentifyHandlers extends Omit<ConnectionHandlers, 'onOpen'> {
@@ -34,17 +34,25 @@ export function dialAndIdentify(
   return connection;
 }
 
+/** A cluster, and the member that its layout names at an address, if any. */
+export interface Expected {
+  readonly clusterId: string;
+  readonly node: NodeId | undefined;
+}
+
 /**
  * Describes the node that answered instead of the expected one. Returns undefined if they match, or if either is
  * unknown.
  */
-export function mismatchOf(found: NodeIdentity | undefined, expected: NodeIdentity | undefined): string | undefined {
+export function mismatchOf(found: NodeIdentity | undefined, expected: Expected | undefined): string | undefined {
   if (found === undefined || expected === undefined) return undefined;
-  if (found.clusterId === expected.clusterId && found.node === expected.node) return undefined;
-  return `expected ${nodeName(expected.node)} of cluster ${expected.clusterId}, but reached ${describe(found, expected)}`;
+  const { clusterId, node } = expected;
+  if (found.clusterId === clusterId && (node === undefined || found.node === node)) return undefined;
+  const name = node === undefined ? 'a node' : nodeName(node);
+  return `expected ${name} of cluster ${clusterId}, but reached ${describe(found, expected)}`;
 }
 
-function describe({ clusterId, node }: NodeIdentity, expected: NodeIdentity): string {
+function describe({ clusterId, node }: NodeIdentity, expected: Expected): string {
   if (node === 0) return 'a server that is not a member';
   return clusterId === expected.clusterId ? nodeName(node) : `cluster ${clusterId}`;
 }

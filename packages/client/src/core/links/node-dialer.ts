@@ -5,10 +5,12 @@
  * client was given relays the connection. That makes one reachable port enough: a port-forward, a tunnel or a load
  * balancer.
  *
- * Invariant: a connection to an address in the layout opens only after the expected node has identified itself.
+ * Invariant: once the client has a layout, a connection opens only to a server of that cluster. If the layout names a
+ * node at the address, the server must be that node.
  */
 import type { Address, Clock, Connection, ConnectionHandlers, Dialer, Layout, NodeIdentity } from '@kvorum/common';
 import { formatAddress, isSameAddress } from '@kvorum/common';
+import type { Expected } from './identify.ts';
 import { dialAndIdentify, mismatchOf } from './identify.ts';
 import type { Paths } from './path-race.ts';
 import { PathRace } from './path-race.ts';
@@ -61,7 +63,7 @@ export class NodeDialer implements Dialer {
     return this.#dialled.get(formatAddress(address))?.isWrong === true;
   }
 
-  /** Whether the open connection to the address ends at another node than the current layout names there. */
+  /** Whether the open connection to the address ends at another server than the current layout allows there. */
   isOutdated(address: Address): boolean {
     return mismatchOf(this.#dialled.get(formatAddress(address))?.identity, this.#expectedAt(address)) !== undefined;
   }
@@ -69,7 +71,7 @@ export class NodeDialer implements Dialer {
   /** Whether the last connection to `alias` ended at the node that the layout names at `address`. */
   isAliasOf(alias: Address, address: Address): boolean {
     const [found, expected] = [this.#dialled.get(formatAddress(alias))?.identity, this.#expectedAt(address)];
-    return found !== undefined && expected !== undefined && mismatchOf(found, expected) === undefined;
+    return found !== undefined && expected?.node !== undefined && mismatchOf(found, expected) === undefined;
   }
 
   forget(address: Address): void {
@@ -102,8 +104,6 @@ export class NodeDialer implements Dialer {
 
   #directPath(address: Address, dialled: Dialled): Paths['direct'] {
     const { clock, dialer, timings } = this.#ports;
-    // A new layout may drop the address during the dial, while requests for its node still wait for the connection.
-    const target = this.#expectedAt(address);
     return ({ onOpen, onFrame, onProgress, onClose }) => {
       const startMs = clock.monotonicMs();
       let isAnswered = false;
@@ -112,7 +112,7 @@ export class NodeDialer implements Dialer {
         onOpen: (identity) => {
           isAnswered = true;
           this.#noteRelay({ address, connectMs: clock.monotonicMs() - startMs }, identity);
-          const mismatch = mismatchOf(identity, this.#expectedAt(address) ?? target);
+          const mismatch = mismatchOf(identity, this.#expectedAt(address));
           dialled.isSilent = false;
           dialled.isWrong = mismatch !== undefined;
           onOpen(identity, mismatch);
@@ -131,8 +131,9 @@ export class NodeDialer implements Dialer {
   /** Undefined if the address is not a member's, or if the dialer cannot relay. */
   #relayedPath(address: Address): Paths['relayed'] {
     const dialVia = this.#ports.dialer.dialVia?.bind(this.#ports.dialer);
-    const target = this.#expectedAt(address);
-    if (dialVia === undefined || target === undefined) return undefined;
+    const expected = this.#expectedAt(address);
+    if (dialVia === undefined || expected?.node === undefined) return undefined;
+    const target = { clusterId: expected.clusterId, node: expected.node };
     return ({ onOpen, onFrame, onProgress, onClose }) => {
       // An address is its own relay only if another member answers there.
       const relay = this.#relays.find(
@@ -143,7 +144,7 @@ export class NodeDialer implements Dialer {
       return dialAndIdentify((handlers) => dialVia(relay.address, target, handlers), {
         onOpen: (identity) => {
           this.#relays = [relay, ...this.#relaysBut(relay)];
-          onOpen(identity, mismatchOf(identity, this.#expectedAt(address) ?? target));
+          onOpen(identity, mismatchOf(identity, this.#expectedAt(address)));
         },
         onFrame,
         onProgress,
@@ -163,10 +164,10 @@ export class NodeDialer implements Dialer {
     return this.#relays.filter((other) => !isSameAddress(other.address, address));
   }
 
-  #expectedAt(address: Address): NodeIdentity | undefined {
+  #expectedAt(address: Address): Expected | undefined {
     const layout = this.#host.layout();
     // A lost node stays in the layout for a while, before the successor at its address.
     const node = layout?.nodes.findLast((entry) => isSameAddress(entry.address, address));
-    return layout && node && { clusterId: layout.clusterId, node: node.id };
+    return layout && { clusterId: layout.clusterId, node: node?.id };
   }
 }

@@ -141,7 +141,7 @@ export class LinkPool {
     for (const { address, connected } of [...this.#links.values()]) if (connected) this.#replace(address);
   }
 
-  /** Retires the links that end at another node than the new layout names, or at an address that it lacks. */
+  /** Retires the links that end at another server than the new layout allows, or at an address that it lacks. */
   onLayout(former: Layout | undefined): void {
     const nonSeeds = [...this.#links.values()].map(({ address }) => address).filter((each) => !this.#isSeed(each));
     for (const { address, connected } of this.#links.values())
