@@ -67,6 +67,8 @@ const RULE_SINCE = {
 
   /** A purge also erases the names of deleted keys, and the changes of the index entries that name its keys. */
   purgedNames: 9,
+  /** The applied state stores the lost downtime, so that a replica snapshot carries it. */
+  storedLostTime: 9,
 } as const;
 
 /** @internal */

@@ -88,7 +88,7 @@ export interface EntryHeader {
   readonly term?: number | undefined;
   /** The part of the entry's outage that no leader has measured, because the members were down or suspended. */
   readonly creditMs?: number | undefined;
-  /** The total downtime that the group's credits may have left out so far. No applied state depends on it. */
+  /** The total downtime that the group's credits may have left out so far. */
   readonly lostMs?: number | undefined;
   /** The group's share of memory for kept replies, at its smallest host. It needs `clusterVersion`. */
   readonly keptReplyBytesMax?: number | undefined;

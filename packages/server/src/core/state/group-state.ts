@@ -9,14 +9,14 @@
  */
 import type { Answer, CommandOutcome, GroupId, GroupReply, Metrics, Query, Settings, Version } from '@kvorum/common';
 import { CommandCursor, OtherFormat } from '@kvorum/common';
-import { encodeAll, isStrictMode } from '@kvorum/common/internal';
+import { encodeAll, hasRule, isStrictMode } from '@kvorum/common/internal';
 import { chainCodec, ZERO_BALLOT } from '@kvorum/consensus';
 import { mark } from '../support/marks.ts';
 import { checkSeal } from '../storage/sealed-record.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
 import { UnknownFormat } from '../storage/storage-ports.ts';
-import type { Batch, LoggedCommand } from './batch.ts';
+import type { Batch, EntryHeader, LoggedCommand } from './batch.ts';
 import { decodeBatch } from './batch.ts';
 import type { ChangeSink } from './change-sink.ts';
 import { unwatched } from './change-sink.ts';
@@ -25,6 +25,7 @@ import type { CutFlush, Heir } from './division.ts';
 import { KeyValueMachine } from './key-value-machine.ts';
 import { EntryContext } from './entry-context.ts';
 import { Invariants } from './invariants.ts';
+import { lostTimeRecord } from './lost-time.ts';
 import { hasNotSplitYet, hasSplitSince, isExemptFromSplits } from './other-splits.ts';
 import { ReadProbe } from './read-probe.ts';
 import { notAdmitted, Sessions } from './sessions.ts';
@@ -122,6 +123,7 @@ export class GroupState {
   readonly #probe: ReadProbe;
   #proof!: SingleRecord<Uint8Array | undefined>;
   #position!: SingleRecord<Applied>;
+  #lostTime!: SingleRecord<number>;
   #sessions!: Sessions;
   /** The tables, in the order of their storage keys. */
   #tables: readonly Table[] = [];
@@ -154,7 +156,8 @@ export class GroupState {
     this.#sessions = new Sessions(this.#options.settings, this.#options.metrics, this.#place);
     this.#proof = new SingleRecord<Uint8Array | undefined>(this.#place, proofRecord, undefined);
     this.#counts = new SingleRecord<readonly number[] | undefined>(this.#place, countsRecord, undefined);
-    this.#tables = [this.#proof, this.machine, this.#position, this.#counts, this.#sessions];
+    this.#lostTime = new SingleRecord(this.#place, lostTimeRecord, 0);
+    this.#tables = [this.#proof, this.machine, this.#position, this.#counts, this.#lostTime, this.#sessions];
     this.#splits = splitsAfter(this.#counts.value);
     this.#awaitsReload = false;
     this.#cut = undefined;
@@ -166,6 +169,11 @@ export class GroupState {
 
   get applied(): Applied {
     return this.#position.value;
+  }
+
+  /** The total downtime that the group's credits may have left out; 0 before cluster version 9. @internal */
+  get lostMs(): number {
+    return this.#lostTime.value;
   }
 
   /** The number of cuts that the group and its ancestors have applied. @internal */
@@ -232,10 +240,16 @@ export class GroupState {
     // seconds.
     if ((this.coordination?.purges.latest ?? 0) > this.applied.revision) this.#sessions.eraseValues();
     this.#position.set({ index: index + 1, revision: this.#context.revision, logMs, leaseMs });
+    this.#noteLostTime(batch.header);
     this.totalWorkBytes += this.#context.workBytes;
     this.unflushedLogBytes += payload.length;
     this.invariants.audit(this);
     return replies;
+  }
+
+  #noteLostTime(header: EntryHeader | undefined): void {
+    const lostMs = header?.lostMs ?? 0;
+    if (lostMs !== this.lostMs && hasRule(header, 'storedLostTime')) this.#lostTime.set(lostMs);
   }
 
   #beginEntry(index: number): void {

@@ -56,6 +56,7 @@ const groupRules: Record<keyof typeof GROUP_RECORD, Rule> = {
   installed: 'left out',
   position: 'copied',
   counts: 'copied',
+  lostTime: 'copied',
   session: 'kept',
 };
 

@@ -21,7 +21,7 @@ import { MACHINE_RECORD } from './state-machine.ts';
 export const SIDE_RECORD = MACHINE_RECORD + 1;
 
 /** The first byte of the records that a group keeps beside its machine's. */
-export const GROUP_RECORD = { installed: 0x69, position: 0x6d, counts: 0x6e, session: 0x73 } as const;
+export const GROUP_RECORD = { installed: 0x69, position: 0x6d, counts: 0x6e, lostTime: 0x6f, session: 0x73 } as const;
 
 /** The second byte of a side record. A flush writes the kinds in this order. */
 export const sideKinds = {

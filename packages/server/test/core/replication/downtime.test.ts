@@ -1,11 +1,12 @@
 /** TTLs across downtime, in whole nodes on a manual clock. The cluster has one partition. */
 import type { Command, GroupRequest, Query, ReplyBody } from '@kvorum/common';
-import { encodeCommands } from '@kvorum/common';
+import { encodeCommands, settingsWith, Writer } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { grant, GROUP, leased, putWith, ttl } from '@kvorum/test-support/core/rig';
 import { toGroup } from '@kvorum/test-support/core/secured-cluster';
 import { b, historyOf, put, setHistory } from '@kvorum/test-support/core/values';
+import { decodePeerFrame, writePeerMessage } from '../../../src/core/index.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -18,9 +19,9 @@ class Rig {
   #sequence = 0;
 
   /** The key `hour` has a TTL of an hour, and `long` one of 100 days. */
-  constructor(size = 3, hasTtls = true) {
+  constructor(size = 3, hasTtls = true, options = {}) {
     this.#ports = ALL.slice(0, size);
-    this.cluster = MemoryCluster.form(size, { partitions: 1 });
+    this.cluster = MemoryCluster.form(size, { partitions: 1, ...options });
     const reply = this.#ask({ type: 'open-session', group: GROUP });
     this.#session = reply?.type === 'session' ? reply.session : 0;
     this.run(put('plain', 'v'));
@@ -184,6 +185,46 @@ it('a member that has caught up after a loss of time counts the next downtime in
   rig.cluster.run(1000);
   rig.restart(2 * HOUR_MS, [2, 3]);
   expect(rig.countedHours).toBe(2);
+});
+
+describe('a member that gets a replica snapshot after a loss of time', () => {
+  function withoutTimeMessages(frame: Uint8Array): Uint8Array {
+    const writer = new Writer();
+    for (const message of decodePeerFrame(frame)) if (message.type !== 'time') writePeerMessage(writer, message);
+    return writer.finish();
+  }
+
+  /** The cap cuts ten days while `absent` is down. The logs then drop every entry that names the loss. */
+  function installing(absent: number, isToldTime: boolean): Rig {
+    const limits = { sharesPerGroupMax: 1, retainedEntriesMax: 1 };
+    const rig = new Rig(3, true, { settings: settingsWith({ limits, timings: { deadAfterMs: 0 } }) });
+    rig.restart(
+      40 * DAY_MS,
+      ALL.filter((port) => port !== absent),
+    );
+    for (let writes = 0; writes < 24; writes += 1) rig.run(putWith('later', ttl(3 * HOUR_MS)));
+    rig.cluster.run(2000);
+    const { logLength } = rig;
+    if (!isToldTime) rig.cluster.tamper = (_from, _to, frame) => withoutTimeMessages(frame);
+    const server = rig.cluster.start(absent);
+    rig.cluster.until(() => server.node.group(GROUP).log.logLength === logLength);
+    rig.cluster.run(100);
+    rig.cluster.tamper = undefined;
+    expect(server.log).toContain('requests a snapshot');
+    return rig;
+  }
+
+  it('does not bring that time back as a leader, with a clock that is ahead', () => {
+    const rig = installing(2, false);
+    rig.restart([DAY_MS + HOUR_MS, HOUR_MS, HOUR_MS], [1, 2]);
+    expect([rig.leader(), rig.hoursLeft('later')]).toEqual([2, 2]);
+  });
+
+  it('counts the next downtime in full as a follower', () => {
+    const rig = installing(3, true);
+    rig.restart(HOUR_MS, [2, 3]);
+    expect([rig.leader(), rig.hoursLeft('later')]).toEqual([2, 2]);
+  });
 });
 
 it('a member that lacks the last entry from before the downtime still counts that downtime', () => {

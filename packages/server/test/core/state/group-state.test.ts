@@ -14,6 +14,7 @@ import type {
 import { CorruptRecord, encodeBatch, storedApplied, UnknownFormat } from '../../../src/core/index.ts';
 import type { AppliedReply } from '../../../src/core/state/group-state.ts';
 import { GroupState, installedRecord, isInstalledRecord } from '../../../src/core/state/group-state.ts';
+import { GROUP_RECORD } from '../../../src/core/state/side-records.ts';
 
 const GROUP = 4;
 
@@ -381,6 +382,21 @@ describe('a stored record', () => {
     rig.apply([{ type: 'open-session' }, { type: 'open-session' }], { elapsedMs: 10, outageMs: 0 });
     rig.startFlush()();
     expect(storedApplied(GROUP, rig.storage)).toEqual({ index: 2, revision: 2, logMs: 100, leaseMs: 80 });
+  });
+
+  it.each([
+    [8, 0],
+    [9, 500],
+  ])('at cluster version %i, holds a lost time of %i ms', (clusterVersion, storedMs) => {
+    const rig = new Rig();
+    const header = { wallMs: 0, shares: 1, spareBytes: undefined, clusterVersion, lostMs: 500 };
+    rig.state.apply(0, encodeBatch({ elapsedMs: 0, outageMs: 0, commands: [], header }));
+    // An entry without a header names no lost time.
+    rig.apply([]);
+    rig.startFlush()();
+    rig.restart();
+    expect(rig.state.lostMs).toBe(storedMs);
+    expect(rig.storage.dump(GROUP).some(({ key }) => key[0] === GROUP_RECORD.lostTime)).toBe(storedMs > 0);
   });
 });
 

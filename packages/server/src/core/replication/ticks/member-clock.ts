@@ -9,8 +9,9 @@
  * 3. An entry of an earlier leader may be from before the downtime, and only raises the estimate. The same holds for
  *    the entries of a leader with which the member has lost contact, until that leader has told it the time.
  * 4. Downtime that a credit may have left out is _lost_, and every entry names the group's total. A member that was
- *    down meanwhile has still counted that time, and subtracts it once an entry or a poll names it. With one clock that
- *    is ahead, it would otherwise form a majority that shortens the TTLs which were set after the loss.
+ *    down meanwhile has still counted that time, and subtracts it once an entry, a replica snapshot or a poll names it.
+ *    With one clock that is ahead, it would otherwise form a majority that shortens the TTLs which were set after the
+ *    loss.
  * 5. A child of a split starts with the estimate that its node has for the parent. The log time of the cut would leave
  *    out the time until this node made the cut, or fetched the child's replica snapshot.
  *
@@ -157,6 +158,7 @@ export class MemberClock<T extends LogTypes> {
     this.#seenTerm = undefined;
     const isFirstState = this.#log.logLength === 0 && this.#state.applied.index > 0;
     if (isFirstState) this.#inherit(nowMs);
+    if (this.#state.lostMs > this.lostMs) this.#adoptLoss(this.#state.lostMs);
     this.#measureEnd();
     this.#raiseToEnd(nowMs);
   }
@@ -196,11 +198,14 @@ export class MemberClock<T extends LogTypes> {
 
   #adoptHeaderOf({ payload }: Entry): EntryHeader | undefined {
     const { header } = decodeBatch(payload);
-    const lostMs = header?.lostMs ?? 0;
-    this.#offsetMs -= this.#unknownPartOf(lostMs);
-    this.lostMs = lostMs;
+    this.#adoptLoss(header?.lostMs ?? 0);
     if (header?.term === this.#log.term.number) this.#seenTerm = header.term;
     return header;
+  }
+
+  #adoptLoss(lostMs: number): void {
+    this.#offsetMs -= this.#unknownPartOf(lostMs);
+    this.lostMs = lostMs;
   }
 
   #unknownPartOf(lostMs: number): number {
