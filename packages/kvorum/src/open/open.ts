@@ -27,8 +27,8 @@ export interface OpenedClient extends Client {
    * The URL of the Redis port with its password, such as `redis://default:PASSWORD@127.0.0.1:40123/1`. Only a
    * directory that was opened with `redis: true` has one: a cluster's Redis port has its own address and credentials.
    *
-   * It names database 1, apart from this client's keys. A store that `open` has not created, that release 0.8 or earlier
-   * has created, or that was restored from the backup of such a store, keeps database 0.
+   * It names database 1, apart from this client's keys. It names database 0 in a store that `kvorum server` or a
+   * release up to 0.8 has created, and after a restore of such a store's backup.
    */
   readonly redisUrl?: string;
 }
