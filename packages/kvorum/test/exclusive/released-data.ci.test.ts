@@ -8,6 +8,9 @@ import { describe, expect, vi } from 'vitest';
 import { sampleOf } from '@kvorum/test-support/sample';
 import type { Contents } from '@kvorum/test-support/fixture';
 import { extract, fixturePath, hex, unpack } from '@kvorum/test-support/fixture';
+import { Damage } from '../../../server/src/tools/salvage/damage.ts';
+import { replay } from '../../../server/src/tools/salvage/replay.ts';
+import { Survivor } from '../../../server/src/tools/salvage/survivor.ts';
 import { it, PROGRAM, served, valuesOf } from '../process/support/stored-cluster.ts';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 
@@ -181,6 +184,23 @@ it.concurrent('keeps the credit in directories of format 11, and counts the down
   };
   expect(await served(at('.'), { prepare })).toEqual(expected);
   expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('12\n');
+});
+
+it.concurrent('keeps the lost time and the purge in directories of format 12', async ({ at }) => {
+  const expected = unpack('format-12-lost-time', at('.'));
+  const survivor = new Survivor(at('n1'), new Damage());
+  await survivor.read();
+  const lostMs = survivor.replicas.map((replica) => replay({ ...replica, tail: [] }).state.lostMs);
+  await survivor.close();
+  // The metadata group counts no downtime.
+  expect(lostMs.map((ms) => Math.round(ms / DAY_MS))).toEqual([0, 10, 10, 10]);
+
+  const prepare = async (client: Client): Promise<void> => {
+    // The fixture holds thirty days, and the years since count as thirty more.
+    expect(((await client.ttl('downtime/100'))?.expiresInMs ?? 0) / DAY_MS).toBeCloseTo(40, 1);
+    expect(await client.history({ key: 'purged' }).next()).toMatchObject({ done: true });
+  };
+  expect(await served(at('.'), { prepare })).toEqual(expected);
 });
 
 it.concurrent.for(sampleOf(['directories', 'salvage', 'backup'], 2))(
