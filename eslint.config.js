@@ -44,7 +44,7 @@ const versionComparisons = [
   "[left.left.expression.property.name='clusterVersion']",
 ].map((left) => ({
   selector: `BinaryExpression${left}[right.type='Literal']`,
-  message: 'Add a feature or a rule to common/src/settings/features.ts, and call supports() or hasRule().',
+  message: 'Add a rule to common/src/settings/features.ts, and call hasRule().',
 }));
 
 const isMessage = (node) =>

@@ -72,7 +72,7 @@ export class FakeServer {
   clusterId = 'c0ffee';
   protocol = 'sequence-paxos';
   partitions = 1;
-  clusterVersion = 7;
+  clusterVersion = 8;
 
   private constructor(http: Server, options: FakeServerOptions) {
     this.#http = http;

@@ -53,7 +53,7 @@ export const casVersion = (key: string, expectedVersion: number, next: string): 
 export const layoutOf = (partitions: number, members: readonly NodeId[] = [1, 2, 3]): Layout => ({
   clusterId: 'cluster-a',
   epoch: 1,
-  clusterVersion: 7,
+  clusterVersion: 8,
   routing: 'tag',
   nodes: members.map((id) => ({ id, address: { host: 'h', port: 1000 + id }, instance: `i${id}` })),
   groups: Array.from({ length: partitions + 1 }, (_, id) => ({ id, members, protocol: METADATA_PROTOCOL })),

@@ -63,11 +63,10 @@ it('prints the advice of a plan', async () => {
 });
 
 describe('a split', () => {
-  it('prints its costs and the clients that it would refuse, and then its progress', async () => {
+  it('prints its costs, and then its progress', async () => {
     const { streams, planned, change, run } = await setUp();
     const disks = [{ node: 4, neededBytes: 2 ** 30, spareBytes: 2 ** 32 }];
-    const refusedClients = [{ node: 'n4', token: '', address: '10.0.0.9', name: 'shop', connections: 2 }];
-    const split = { from: 1, to: 4, disks, durationMs: 180_000, refusedConnections: 2, refusedClients };
+    const split = { from: 1, to: 4, disks, durationMs: 180_000 };
     planned.mockResolvedValue({ ...plan, moves: [], split });
     change.mockImplementation((_request, options) => {
       const copying = { stage: 'preparing', to: 4, copiedBytes: 2 ** 20, totalBytes: 2 ** 30 } as const;
@@ -75,15 +74,13 @@ describe('a split', () => {
       return Promise.resolve(plan);
     });
     expect(await run((context) => runChange(context, { type: 'partitions', count: 4 }, { yes: true }))).toBe(0);
-    expect(streams.out).toMatch(
-      /1 partition into 4.*n4 +db-4:1 +1 GiB +4 GiB.*about 3 min.*slower.*10.0.0.9 +shop +2/s,
-    );
+    expect(streams.out).toMatch(/1 partition into 4.*n4 +db-4:1 +1 GiB +4 GiB.*about 3 min.*slower/s);
     expect(streams.err).toContain('preparing a split into 4 partitions, 1 MiB of 1 GiB copied');
   });
 
   it('warns that a node which is down needs disk space later', async () => {
     const { streams, planned, run } = await setUp();
-    const split = { from: 1, to: 4, disks: [], durationMs: 0, refusedConnections: 0, refusedClients: [] };
+    const split = { from: 1, to: 4, disks: [], durationMs: 0 };
     planned.mockResolvedValue({ ...plan, nodes: plan.nodes.map((node) => ({ ...node, down: true })), split });
     await run((context) => runChange(context, { type: 'partitions', count: 4 }, { dryRun: true }));
     expect(streams.out).toMatch(/is not checked \(n4\).*cluster rebalance/s);

@@ -7,7 +7,7 @@ import type { Answers, Facts } from './scripted-nodes.ts';
 import { allUp, layout as oldLayout, scriptNodes } from './scripted-nodes.ts';
 
 const { cluster } = useCluster();
-const layout: Layout = { ...oldLayout, clusterVersion: 7 };
+const layout: Layout = { ...oldLayout, clusterVersion: 8 };
 const view = async (answers: Answers, seen = layout) =>
   surveyCluster(scriptNodes(await cluster().connect(), answers), seen, { timeoutMs: 1000 });
 const inAllGroups = (fields: object) => ({ 0: fields, 1: fields, 2: fields });
@@ -145,11 +145,11 @@ test('a forming cluster gets a remedy, unless another of the given servers is a 
   expect(await reportWithoutLayout({ 1: forming, 3: alone })).toBeUndefined();
 });
 
-const WAIT = 'the data has cluster version 3; start 0.8 on a majority';
-const unfinalized = { clusterVersion: 3, clusterVersionMax: 7 };
+const WAIT = 'the data has cluster version 3; start 0.9 on a majority';
+const unfinalized = { clusterVersion: 3, clusterVersionMax: 8 };
 const waiting: Facts = {
   suspects: [1, 2],
-  fields: { ...unfinalized, clusterVersionMax: 8, groups: [], joinProblem: WAIT, warnings: [WAIT] },
+  fields: { ...unfinalized, clusterVersionMax: 9, groups: [], joinProblem: WAIT, warnings: [WAIT] },
 };
 
 test('a node that waits to raise its data has no layout, and is reported with its remedies', async () => {
@@ -168,7 +168,7 @@ test('a node that waits among those of the previous release does not count as a 
   expect(reportStatus(mixed, (_, text) => text).json.upgrade).toBe('in-progress');
   expect(mixed.findings.map(({ text }) => text)).toEqual([
     expect.stringMatching(/^n3 at .* serves nothing until the cluster version is raised/),
-    expect.stringMatching(/^the cluster has version 3.*run 0.7 on every node, then "kvorum cluster finalize"$/),
+    expect.stringMatching(/^the cluster has version 3.*run 0.8 on every node, then "kvorum cluster finalize"$/),
     `n3: ${WAIT}`,
     expect.stringMatching(/^the loss of n1 or n2 would cost a quorum/),
   ]);

@@ -3,6 +3,6 @@ import { recoveryLines } from '../src/cluster/change-text.ts';
 
 it('warns that a recovery commits a split', () => {
   const plan = { clusterId: 'c', lost: [], groups: [] };
-  expect(recoveryLines({ ...plan, splitsInto: 4 }).join(' ')).toMatch(/split into 4 partitions.*0\.7 are refused/);
+  expect(recoveryLines({ ...plan, splitsInto: 4 }).join(' ')).toMatch(/split into 4 partitions.*never merge/);
   expect(recoveryLines(plan).join(' ')).not.toContain('split');
 });

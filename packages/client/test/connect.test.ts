@@ -38,9 +38,9 @@ async function failure(promise: Promise<unknown>): Promise<KvorumError> {
   return error as KvorumError;
 }
 
-describe('a cluster below version 7', () => {
+describe('a cluster below version 8', () => {
   async function startUnfinalized(): Promise<{ server: FakeServer; client: Client }> {
-    const server = Object.assign(await FakeServer.start(), { clusterVersion: 6 });
+    const server = Object.assign(await FakeServer.start(), { clusterVersion: 7 });
     cleanups.push(() => server.stop());
     const client = await connect({ servers: server.name });
     cleanups.push(() => client.close());
@@ -58,17 +58,17 @@ describe('a cluster below version 7', () => {
     const { server, client } = await startUnfinalized();
     const error = await failure(call(client));
     expect(error).toMatchObject({ code: 'unsupported-version', outcome: 'not-applied' });
-    expect(error.message).toMatch(/release 0\.6.*release 0\.9.*"kvorum cluster finalize"/);
+    expect(error.message).toMatch(/release 0\.7.*release 0\.9.*"kvorum cluster finalize"/);
     expect(server.requests.filter(({ body }) => !['layout', 'status', 'cancel'].includes(body.type))).toEqual([]);
   });
 
   test('serves the first call after another program has finalized it', async () => {
     const { server, client } = await startUnfinalized();
     await failure(client.put('a', '1'));
-    server.clusterVersion = 7;
+    server.clusterVersion = 8;
     await client.put('a', '2');
     expect(await client.get('a')).toMatchObject({ text: '2' });
-    expect(client.layout?.clusterVersion).toBe(7);
+    expect(client.layout?.clusterVersion).toBe(8);
   });
 });
 
@@ -279,7 +279,7 @@ describe('invalid input and connection failures', () => {
     const timeoutMs = 3_600_000;
 
     const tooOld =
-      'the server runs release 0.6, which is too old for a client of release 0.9; upgrade the server to 0.7 or later';
+      'the server runs release 0.6, which is too old for a client of release 0.9; upgrade the server to 0.8 or later';
 
     async function older(): Promise<FakeServer> {
       const refusal = 'this server speaks client protocol 10 to 15, you offered 17, 16; upgrade this server';
@@ -441,7 +441,7 @@ describe('status events', () => {
     await until(() => seen.length >= 4);
     await client.close();
     await reading;
-    expect(seen.slice(0, 4)).toEqual(['connected', 'layout 7', 'disconnected: connection lost', 'connected']);
+    expect(seen.slice(0, 4)).toEqual(['connected', 'layout 8', 'disconnected: connection lost', 'connected']);
   });
 
   test('leaving the loop early keeps the client usable', async () => {

@@ -167,7 +167,7 @@ test('a server of another protocol version is reported as incompatible', async (
   });
   const dialer = new WsDialer(defaultClientTimings);
   expect(await troubleWith(older.address, dialer)).toBe(
-    'the server runs release 0.6, which is too old for a client of release 0.9; upgrade the server to 0.7 or later',
+    'the server runs release 0.6, which is too old for a client of release 0.9; upgrade the server to 0.8 or later',
   );
   expect(dialer.trouble(older.address)).toMatchObject({ refused: true, otherVersion: true });
 });

@@ -126,7 +126,6 @@ export {
   isEntryKey,
   isEntryOf,
   isIndexKey,
-  isMaintainedEntry,
   isRecordOf,
 } from './keys/index-keys.ts';
 export type { Coverage, IndexCheck, IndexOperation } from './key-value/index-steps.ts';
@@ -278,7 +277,7 @@ export { readQuotas, writeQuotas } from './layout/quotas.ts';
 export { changedQuotas, filledShareOf, QUOTA_WARNING_SHARE } from './key-value/quota-rules.ts';
 export type { RestoreStatus } from './key-value/restore-marker.ts';
 export { LEASE_PARTS_PER_REPLY_MAX, NARROW } from './key-value/width.ts';
-export { type FeatureName, hasRule, SINCE, supports } from './settings/features.ts';
+export { hasRule } from './settings/features.ts';
 export { describeDamage, describeRebuild, isRebuildRecent, scrubStatusOf } from './status/scrub-status.ts';
 export { clientAdvice, inTermsOfFlags, inTermsOfOptions } from './errors/client-advice.ts';
 export { hideTokens } from './errors/hide-tokens.ts';

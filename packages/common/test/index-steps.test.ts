@@ -18,9 +18,9 @@ const covering = (key: string, entries: string[]) =>
   });
 
 describe('a covering put', () => {
-  it('needs cluster version 8, and the rights to the marker and the bucket', () => {
+  it('needs the rights to the marker and the bucket', () => {
     const command = covering('users/ann', [`${MARKER}a`]);
-    expect([problemOf(command), definitionOf('atomic').requiredFeature?.(command)]).toEqual([undefined, 'indexes']);
+    expect(problemOf(command)).toBeUndefined();
     expect(scopeOf(command)).toEqual(expect.arrayContaining([marker, b('users/')]));
   });
 

@@ -24,9 +24,9 @@ it.each(['', 'kvorum.client.9', 'kvorum.peer.', 'kvorum.peer.9x', 'kvorum.peer.-
 );
 
 it.each([
-  [1, 'does not accept a client or node of release 0.0; upgrade it to 0.7 or later'],
-  [10, 'does not accept a client or node of release 0.1; upgrade it to 0.7 or later'],
-  [15, 'does not accept a client or node of release 0.6; upgrade it to 0.7 or later'],
+  [1, 'does not accept a client or node of release 0.0; upgrade it to 0.8 or later'],
+  [10, 'does not accept a client or node of release 0.1; upgrade it to 0.8 or later'],
+  [16, 'does not accept a client or node of release 0.7; upgrade it to 0.8 or later'],
   [19, 'is too old for a client of release 0.10; upgrade the server'],
 ])('refuses a client of protocol %i in words that released clients show', (offered, ending) => {
   const refusal = describeClientMismatch(offered);
@@ -36,8 +36,8 @@ it.each([
 
 it.each([
   ['kvorum.client.1', '0.0', 'move its data into a new cluster with "kvorum migrate"'],
-  ['client protocol 10', '0.1', 'upgrade the server to 0.7 or later'],
-  ['client protocol 10 to 15', '0.6', 'upgrade the server to 0.7 or later'],
+  ['client protocol 10', '0.1', 'upgrade the server to 0.8 or later'],
+  ['client protocol 10 to 16', '0.7', 'upgrade the server to 0.8 or later'],
 ])('names the release of a server that speaks %s', (spoken, release, remedy) => {
   expect(describeOldServer(`this server speaks ${spoken}, you offered 17, 16`)).toBe(
     `the server runs release ${release}, which is too old for a client of release 0.9; ${remedy}`,

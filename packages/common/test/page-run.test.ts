@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { ANY_PAGE, DecodeError, decodeReplies, decodeRequests, encodeReplies, encodeRequests } from '../src/index.ts';
 import { pagesIn, runFor, withinShare } from '../src/key-value/page-run.ts';
 
-const layoutOf = (partitions: number, clusterVersion = 8) => ({ clusterVersion, groups: Array(partitions + 1) });
+const layoutOf = (partitions: number) => ({ groups: Array(partitions + 1) });
 const pageAt = (revision: number) => ({
   type: 'page',
   entries: [],
@@ -14,14 +14,9 @@ const requestOf = (query: unknown) => [
   { id: 1, body: { type: 'group', forward: false, request: { type: 'read', group: 1, query } } },
 ];
 
-it('shares twelve pages among the partitions, once the upgrade is finalized', () => {
+it('shares twelve pages among the partitions', () => {
   const pagesUnder = (layout) => withinShare({ ...ANY_PAGE, run: runFor() }, layout).run?.pagesMax;
   expect([1, 2, 4, 12, 96].map((count) => pagesUnder(layoutOf(count)))).toEqual([12, 6, 3, undefined, undefined]);
-  expect(pagesUnder(layoutOf(1, 7))).toBeUndefined();
-});
-
-it('encodes a query without a run as release 0.7 does', () => {
-  expect(encodeRequests(requestOf({ ...ANY_PAGE, run: undefined }))).toEqual(encodeRequests(requestOf(ANY_PAGE)));
 });
 
 it('carries a run and its pages through frames', () => {

@@ -7,7 +7,7 @@ import { KEPT_PREFIXES } from '../src/data/names.ts';
 import { createServerClock } from '../src/data/server-clock.ts';
 import { runBatch } from '../src/execution/run-batch.ts';
 import { ordinaryLimits, RESULT_BYTES_MAX } from '../src/limits.ts';
-import { FINALIZED, MemoryStore } from './support/memory-store.ts';
+import { LAYOUT, MemoryStore } from './support/memory-store.ts';
 
 const store = new MemoryStore();
 const call = (line: string) => store.call(...line.split(' '));
@@ -36,7 +36,7 @@ function runMulti(lines: string[], resultBytesMax = RESULT_BYTES_MAX, keys = sto
   for (const [key, value] of keys) reads.set(key, { value, version: 1, expiresInMs: undefined });
   const commands = lines.map((line) => line.split(' '));
   const steps = [requestOf(commands, { protocol: 2, database: 0, watched: new Map() })];
-  const batch = { steps, reads, nowMs: 7000, clock: createServerClock(), layout: FINALIZED };
+  const batch = { steps, reads, nowMs: 7000, clock: createServerClock(), layout: LAYOUT };
   return runBatch({ ...batch, ...ordinaryLimits(resultBytesMax) }, { pageCache: new Map(), hasTime: () => true });
 }
 

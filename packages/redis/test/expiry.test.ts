@@ -6,7 +6,7 @@ import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { createServerClock } from '../src/data/server-clock.ts';
 import { requestOf } from '../src/commands/request.ts';
 import { runBatch } from '../src/execution/run-batch.ts';
-import { FINALIZED } from './support/memory-store.ts';
+import { LAYOUT } from './support/memory-store.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const gateway = await serveRedis(cluster);
@@ -22,7 +22,7 @@ function runOn(expiresInMs: number, ...lines: string[]) {
     ['other', undefined],
   ]);
   const steps = lines.map((line) => requestOf([line.split(' ')], { protocol: 2, database: 0 }));
-  const batch = { steps, reads, nowMs: 0, clock: createServerClock(), layout: FINALIZED, resultBytesMax: Infinity };
+  const batch = { steps, reads, nowMs: 0, clock: createServerClock(), layout: LAYOUT, resultBytesMax: Infinity };
   return runBatch(batch, { pageCache: new Map(), hasTime: () => true });
 }
 
@@ -87,11 +87,6 @@ it('reports a fixed deadline for a relative TTL, also one from a client of Kvoru
   const before = await read();
   vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 5000);
   expect(await read()).toEqual(before);
-});
-
-it('sends no Unix time before the finalize', () => {
-  const outcome = runOn(40, 'pexpireat hits 90');
-  expect(outcome.type === 'done' && outcome.changes).toEqual([{ type: 'expire', key: 'hits', ttl: 90 }]);
 });
 
 it.each(['set KEY 1 px', 'pexpire KEY'])('a key expires although "%s" keeps writing its PTTL back', async (line) => {

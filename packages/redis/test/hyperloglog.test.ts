@@ -13,7 +13,7 @@ import { runBatch } from '../src/execution/run-batch.ts';
 import { ordinaryLimits, RESULT_BYTES_MAX } from '../src/limits.ts';
 import { error, replyOf } from '../src/resp/reply.ts';
 import { CORRUPT, damaged, NO_SKETCH } from './support/damaged-sketch.ts';
-import { FINALIZED, MemoryStore } from './support/memory-store.ts';
+import { LAYOUT, MemoryStore } from './support/memory-store.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 1 });
 const gateway = await serveRedis(cluster);
@@ -47,7 +47,7 @@ it.each([
 ])('%s with %i arguments exceeds its time budget on the event loop', (name, count) => {
   const reads = new Map(numbers(count).map((key) => [key, undefined]));
   const steps = [requestOf([[name, ...numbers(count)]], { protocol: 2, database: 0 })];
-  const batch = { steps, reads, nowMs: 0, clock: createServerClock(), layout: FINALIZED };
+  const batch = { steps, reads, nowMs: 0, clock: createServerClock(), layout: LAYOUT };
   const runner = { pageCache: new Map(), hasTime: () => true };
   expect(runBatch({ ...batch, ...ordinaryLimits(RESULT_BYTES_MAX) }, runner)).toEqual({ type: 'out-of-time' });
 });

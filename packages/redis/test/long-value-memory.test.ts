@@ -9,10 +9,10 @@ import type { Stored } from '../src/data/draft-host.ts';
 import { LongText } from '../src/data/long-text.ts';
 import { createServerClock } from '../src/data/server-clock.ts';
 import { MIB } from './support/long-values.ts';
-import { FINALIZED, MemoryStore } from './support/memory-store.ts';
+import { LAYOUT, MemoryStore } from './support/memory-store.ts';
 
 const LONG = 'x'.repeat(MIB + 1);
-const layout = FINALIZED;
+const layout = LAYOUT;
 
 it.each([
   ['set k', 'mget k k k'],

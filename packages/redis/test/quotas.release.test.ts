@@ -14,7 +14,7 @@ import { encodeValue } from '../src/data/value.ts';
 import { Store } from '../src/execution/transaction/store.ts';
 import { toBytes } from '../src/resp/reply.ts';
 import { Sweeper } from '../src/services/page-collection/sweeper.ts';
-import { FINALIZED } from './support/memory-store.ts';
+import { LAYOUT } from './support/memory-store.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
 const { client } = cluster;
@@ -37,7 +37,7 @@ const useOf = async (prefix: string) => (await client.cluster.quotas()).find((qu
 
 /** Stores the collection that the commands build as one value, however large it is. */
 async function storeWhole(key: string, commands: Word[][]): Promise<void> {
-  const draft = new Draft({ reads: new Map([[key, undefined]]), nowMs: 1, layout: FINALIZED } as unknown as DraftHost);
+  const draft = new Draft({ reads: new Map([[key, undefined]]), nowMs: 1, layout: LAYOUT } as unknown as DraftHost);
   for (const words of commands.map((command) => command.map(String)))
     runCommand(draft, commandOf(words), argumentsOf(words));
   await client.put(key, toBytes(encodeValue(draft.value(key) as Value)));

@@ -474,8 +474,8 @@ export class Disk {
       const found = lookUpSealed((key) => this.#states.get(group)?.get(bytesToMapKey(key)), keys, bytesMax);
       user.later(this.#random.int(...SLOW_LOOKUP_US), () => done(found));
     };
-    const install = (group: GroupId, staged: Map<string, Uint8Array>, outlastsRestart: boolean): StateInstall => ({
-      ...this.#install(group, staged, outlastsRestart, queue),
+    const install = (group: GroupId, staged: Map<string, Uint8Array>): StateInstall => ({
+      ...this.#install(group, staged, queue),
       snapshot: (range) => snapshot(staged, group, range),
     });
     return {
@@ -502,9 +502,9 @@ export class Disk {
         };
       },
       shadowNote: (group) => this.#shadows.noteOf(group),
-      install: (group, options) => install(group, new Map(), options?.outlastsRestart === true),
+      install: (group) => install(group, new Map()),
       unfinishedInstalls: () =>
-        new Map([...this.#unfinished].map(([group, staged]) => [group, install(group, staged, true)])),
+        new Map([...this.#unfinished].map(([group, staged]) => [group, install(group, staged)])),
       commit: (mutations, done) => {
         // A crash right after the write finds the commit still in flight, and shadows cannot be promoted twice.
         let isWritten = false;
@@ -633,17 +633,12 @@ export class Disk {
     };
   }
 
-  #install(
-    group: GroupId,
-    staged: Map<string, Uint8Array>,
-    outlastsRestart: boolean,
-    queue: CommitQueue,
-  ): StateInstall {
+  #install(group: GroupId, staged: Map<string, Uint8Array>, queue: CommitQueue): StateInstall {
     const end = (): void => {
       if (this.#unfinished.get(group) === staged) this.#unfinished.delete(group);
     };
     const add = (records: readonly StateRecord[]): void => {
-      if (outlastsRestart) this.#unfinished.set(group, staged);
+      this.#unfinished.set(group, staged);
       for (const { key, value } of records) {
         if (value === undefined) staged.delete(bytesToMapKey(key));
         else staged.set(bytesToMapKey(key), value);
@@ -664,7 +659,6 @@ export class Disk {
       },
       // An abort cancels nothing that is already queued, not even `finish`.
       abort: () => {
-        if (!outlastsRestart) return;
         queue.add({ what: 'snapshot end', delayUs: this.#commitUs(), write: end, tears: false, done: () => undefined });
       },
     };

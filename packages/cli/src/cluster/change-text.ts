@@ -101,7 +101,7 @@ export function recoveryLines(plan: RecoveryPlan): string[] {
       ? []
       : [
           `The split into ${splitsInto} partitions is completed, because the lost nodes may have committed it.`,
-          'Partitions never merge, and clients of release 0.7 are refused after a split.',
+          'Partitions never merge.',
         ]),
     'All leases and locks end, and all watches are reset.',
     ...(groups.some(({ group }) => group !== METADATA_GROUP)

@@ -24,8 +24,8 @@ import { ok } from '../output/report.ts';
 
 const splitHelp = `
 Each node first copies its data while the cluster serves, and needs free disk space for that copy. Until the copy is
-complete, "kvorum cluster cancel" stops the split. Writes then pause briefly. Partitions never merge, more transactions
-span partitions afterwards, and clients of release 0.7 are refused.
+complete, "kvorum cluster cancel" stops the split. Writes then pause briefly. Partitions never merge, and more
+transactions span partitions afterwards.
 `;
 
 const moreHelp = `

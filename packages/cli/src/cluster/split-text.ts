@@ -5,7 +5,6 @@ import type { NodePlan, SplitPlan } from '@kvorum/client';
 import { nodeName } from '@kvorum/common';
 import { nodeNames, pluralize, showSize } from '@kvorum/common/internal';
 import { alignColumns } from '../text/table.ts';
-import { escapeControls } from '../text/terminal-text.ts';
 
 export function splitPlanLines(split: SplitPlan, nodes: readonly NodePlan[]): string[] {
   const rows = nodes.map(({ id, address, down }) => {
@@ -24,8 +23,6 @@ export function splitPlanLines(split: SplitPlan, nodes: readonly NodePlan[]): st
     ...(split.from === 1 ? ['Watches and versions will no longer have one order across all keys.'] : []),
     '',
     ...downLines(nodes),
-    ...refusedLines(split),
-    '',
   ];
 }
 
@@ -36,18 +33,6 @@ function downLines(nodes: readonly NodePlan[]): string[] {
     `Warning: the disk space of a node that is down is not checked (${nodeNames(down)}). Such a node makes its copy when it returns,`,
     'and needs as much free space as it has data. Run "kvorum cluster rebalance" then, to give it its share of the new partitions.',
     '',
-  ];
-}
-
-function refusedLines({ refusedConnections, refusedClients }: SplitPlan): string[] {
-  if (refusedConnections === 0) return ['Clients of release 0.7 are refused after a split. None is connected now.'];
-  const rows = refusedClients.map(({ node, token, address, name, connections }) =>
-    [node, token || '-', address, name || '-', String(connections)].map(escapeControls),
-  );
-  return [
-    `Warning: clients of release 0.7 are refused after a split, and have ${pluralize(refusedConnections, 'connection')} now. Upgrade them first.`,
-    '',
-    ...alignColumns([['NODE', 'TOKEN', 'ADDRESS', 'NAME', 'CONNS'], ...rows]),
   ];
 }
 

@@ -8,7 +8,7 @@ import { setTimeout } from 'node:timers/promises';
 import { ageOf, hasExpired, ttlAfter } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { fromBytes, SavedCollection, toBytes } from '@kvorum/redis/internal';
-import { isMaintainedEntry, pluralize } from '@kvorum/common/internal';
+import { isEntryKey, pluralize } from '@kvorum/common/internal';
 import { BoundedWriter } from '../transfer/bounded-writer.ts';
 import { quote } from '../transfer/entry.ts';
 import type { Job } from './job.ts';
@@ -93,7 +93,8 @@ export class PlanWriter {
       this.#noteApplied(write);
       return write;
     }
-    const isConflict = !isMaintainedEntry(this.#job.layout, toBytes(key));
+    // An index entry follows its record, so the restore has caused this change itself. It marks each record that it writes.
+    const isConflict = !isEntryKey(toBytes(key));
     return isConflict ? { key, action: 'skip', reason: 'changed' } : { key, action: 'keep', reason: 'equal' };
   }
 

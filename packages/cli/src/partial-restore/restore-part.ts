@@ -5,7 +5,7 @@
 import { restoreMarksOf } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { shapeOf, toBytes } from '@kvorum/redis/internal';
-import { pluralize, supports } from '@kvorum/common/internal';
+import { pluralize } from '@kvorum/common/internal';
 import { explainFileError } from '../backup/file-error.ts';
 import type { Source } from '../backup/source.ts';
 import { withBackup } from '../backup/source.ts';
@@ -33,8 +33,6 @@ import { SavedPart } from './saved-part.ts';
 
 /** The most keys that a preview lists for each outcome. A dry run lists all, and skipped keys are always listed. */
 const SHOWN_KEYS_MAX = 20;
-const MARKS_NEED_FINALIZE =
-  'it has unsettled records of an index, which this cluster cannot mark; upgrade every member, then run "kvorum cluster finalize"';
 
 export async function restorePart(source: Source, options: PartOptions, context: CommandContext): Promise<Report> {
   const { input, output, signal } = context;
@@ -88,8 +86,6 @@ async function prepare(source: Source, options: PartOptions, part: SavedPart, co
       file = chosen;
       return part.load(read, progress, signal);
     });
-    if (part.hasMarks && !supports(layout, 'indexes'))
-      throw new KvorumError('unsupported-version', MARKS_NEED_FINALIZE);
     return { job: { options, backup, part, layout, target, progress } satisfies Job, file };
   } catch (error) {
     const name = file === '-' ? 'standard input' : file;

@@ -54,10 +54,6 @@ export class SavedPart {
     return this.keysByDatabase.get(this.#options.database) ?? 0;
   }
 
-  get hasMarks(): boolean {
-    return this.#markBlocks > 0;
-  }
-
   /** Rejects unless the backup is intact. */
   async load(read: () => AsyncIterable<Uint8Array>, progress: Progress, signal: AbortSignal): Promise<BackupFacts> {
     let checked = 0;

@@ -1,37 +1,14 @@
-/**
- * Checks what the cluster's version and protocol support. Invariant: no call is refused merely because the cached
- * layout is stale.
- */
+/** Refreshes the cached layout, and checks what the cluster's protocol supports. Stateless. */
 import type { Layout } from '@kvorum/common';
-import { clusterVersionOf, hasLeader, KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
-import type { FeatureName } from '@kvorum/common/internal';
-import { SINCE, supports } from '@kvorum/common/internal';
+import { hasLeader, KvorumError, METADATA_PROTOCOL } from '@kvorum/common';
 import { waiting } from '../core/steps/steps.ts';
 import { checkSignal } from './options/arguments.ts';
 import { toPromise } from './boundary/bridge.ts';
 import type { ClientContext } from './context.ts';
 import type { CallOptions } from './key-value.ts';
 
-/** Returns the cached layout if it has the feature, and otherwise a refreshed one. */
-export async function currentLayout(
-  context: ClientContext,
-  cached: Layout,
-  options: CallOptions,
-  feature: FeatureName,
-): Promise<Layout> {
-  return supports(cached, feature) ? cached : refreshLayout(context, cached, options, feature);
-}
-
-/**
- * Asks all nodes, until one has the feature or a majority has answered, because the first to answer may lack the latest
- * change.
- */
-export async function refreshLayout(
-  context: ClientContext,
-  cached: Layout,
-  options: CallOptions,
-  feature?: FeatureName,
-): Promise<Layout> {
+/** Asks all nodes until a majority has answered, because the first to answer may lack the latest change. */
+export async function refreshLayout(context: ClientContext, cached: Layout, options: CallOptions): Promise<Layout> {
   const { core } = context;
   const timeoutMs = context.timeoutOf(options);
   const refresh = waiting<void>((finish) => {
@@ -44,30 +21,13 @@ export async function refreshLayout(
           answers += 1;
           core.adoptLayout(address, reply);
         }
-        const hasFeature = feature !== undefined && supports(core.layout ?? cached, feature);
-        if (hasFeature || answers > cached.nodes.length / 2 || left === 0) finish();
+        if (answers > cached.nodes.length / 2 || left === 0) finish();
       });
     }
     return [];
   });
   await toPromise(refresh, checkSignal(options));
   return core.layout ?? cached;
-}
-
-/**
- * The current layout. Throws unless it has the cluster version, because an older node could not decode the feature's
- * requests.
- */
-export async function requireFeature(
-  context: ClientContext,
-  feature: FeatureName,
-  what: string,
-  options: CallOptions,
-): Promise<Layout> {
-  const layout = await currentLayout(context, await layoutWithLog(context, what, options), options, feature);
-  if (supports(layout, feature)) return layout;
-  const cause = `${what} needs cluster version ${SINCE[feature]}, and the cluster has ${clusterVersionOf(layout)}`;
-  throw new KvorumError('unsupported-version', `${cause}; upgrade every member, then run "kvorum cluster finalize"`);
 }
 
 /** Returns the cached layout. Throws unless every group has a log, which `what` needs. */

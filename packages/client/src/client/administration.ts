@@ -29,7 +29,7 @@ import type { ClientContext } from '../calls/context.ts';
 import { exportRetries } from '../backup/export-group.ts';
 import { finalizeUpgrade } from '../cluster/changes/finalize.ts';
 import type { CallOptions } from '../calls/key-value.ts';
-import { layoutWithLog, requireFeature } from '../calls/current-layout.ts';
+import { layoutWithLog } from '../calls/current-layout.ts';
 import { freeDeletedIfEmpty } from '../history/pages/free-deleted.ts';
 import { historyAdministration } from '../history/administer-history.ts';
 import { reportRestore } from '../backup/report-restore.ts';
@@ -152,7 +152,7 @@ export async function restore(
   const tokens = await retryAsync(exportRetries(settings), prepare, signal);
   core.goBeyond(backup.revision);
   if (backup.hasHiddenKeys === true) await layoutWithLog(context, 'a backup with hidden keys', { timeoutMs, signal });
-  if (backup.hasMarks === true) await requireFeature(context, 'indexes', WITH_MARKS, { timeoutMs, signal });
+  if (backup.hasMarks === true) await layoutWithLog(context, WITH_MARKS, { timeoutMs, signal });
   const notes = await RestoreNotes.read(context, options);
   const quotas = wantsQuotas
     ? await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas ?? [], notes)
@@ -190,7 +190,7 @@ export async function restore(
 
 /** Sets saved marks for a partial restore. */
 export async function setMarks(context: ClientContext, marks: SavedMarks, options: CallOptions): Promise<void> {
-  await requireFeature(context, 'indexes', WITH_MARKS, options);
+  await layoutWithLog(context, WITH_MARKS, options);
   const limits = { timeoutMs: context.timeoutOf(options), signal: options.signal };
   await repeatAfterSplit(() => {
     const layout = context.core.layout as Layout;

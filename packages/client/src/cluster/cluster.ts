@@ -82,16 +82,6 @@ export interface SplitPlan {
   }[];
   /** An estimate of the time that the slowest node needs to copy its data. */
   readonly durationMs: number;
-  /** The number of open connections from clients of release 0.7, which the cluster refuses after a split. */
-  readonly refusedConnections: number;
-  /** The origins of those connections, as `kvorum cluster clients` lists them. */
-  readonly refusedClients: readonly {
-    readonly node: string;
-    readonly token: string;
-    readonly address: string;
-    readonly name: string;
-    readonly connections: number;
-  }[];
 }
 
 /** What a change does, together with what is left of a change in progress. */

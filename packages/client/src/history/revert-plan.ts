@@ -7,7 +7,7 @@
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, fnv1a, groupsOfPrefix, KvorumError } from '@kvorum/common';
 import type { GroupAddress, HistoryQuery, HistoryReach } from '@kvorum/common/internal';
-import { ancestorOf, countsOf, layoutAfter, lineageOf, NEVER, splitsOf, supports } from '@kvorum/common/internal';
+import { ancestorOf, countsOf, layoutAfter, lineageOf, NEVER, splitsOf } from '@kvorum/common/internal';
 import { badArgument, badRequest } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
@@ -153,8 +153,7 @@ export class RevertPlan {
   }
 
   async #read(address: GroupAddress, part: Partial<HistoryQuery>): Promise<DetailedPage> {
-    const hasDeadlines = supports(this.#layout, 'pastDeadlines') || undefined;
-    const query = { ...filterOf(this.range, Infinity), before: undefined, ...part, hasDeadlines };
+    const query = { ...filterOf(this.range, Infinity), before: undefined, ...part, hasDeadlines: true } as const;
     const page = await readDetailedPage(this.#context, this.#options, address, query);
     for (const { prefix, timeMs } of page.reach.gaps) if (timeMs > this.toMs) this.excluded.add(bytesToMapKey(prefix));
     return page;

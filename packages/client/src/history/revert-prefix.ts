@@ -13,11 +13,11 @@
  * that may have written keys leaves its holds in place when it fails, unless it can never continue.
  */
 import { bytesToMapKey, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
-import { HISTORY_HOLD_MS, isIndexKey, isMaintainedEntry, isSpaceRefusal, splitsOf } from '@kvorum/common/internal';
+import { HISTORY_HOLD_MS, isEntryKey, isIndexKey, isSpaceRefusal, splitsOf } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../core/steps/errors.ts';
 import { badArgument, badRequest, checkFlag, rangeBytes } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
-import { currentLayout, layoutWithLog, refreshLayout } from '../calls/current-layout.ts';
+import { layoutWithLog, refreshLayout } from '../calls/current-layout.ts';
 import type { Bytes, CallOptions } from '../calls/key-value.ts';
 import { textDecoder, withKeyText, withText } from '../calls/boundary/results.ts';
 import { timeSlice } from '../calls/boundary/time-slices.ts';
@@ -63,7 +63,6 @@ export async function revertPrefix(
   const call = { signal: options.signal, timeoutMs: options.timeoutMs, onServed: options.onServed };
   const splits = typeof goal === 'string' ? splitsOfPlan(goal) : 0;
   const layout = await layoutWithLog(context, 'a revert of a prefix', call)
-    .then((found) => currentLayout(context, found, call, 'pastDeadlines'))
     .then((found) => (splitsOf(found) < splits ? refreshLayout(context, found, call) : found))
     .catch(throwAsNotApplied);
   const plan = new RevertPlan(scope, call, layout, range, goal);
@@ -222,7 +221,8 @@ class PrefixRevert {
 
   async #report(outcome: Write | Skip): Promise<void> {
     const hasChanged = 'reason' in outcome && outcome.reason === 'changed';
-    if (hasChanged && isMaintainedEntry(this.#context.core.layout, outcome.key)) return;
+    // An index entry follows its record, so the revert has caused this change itself. It marks each record that it writes.
+    if (hasChanged && isEntryKey(outcome.key)) return;
     const [value, reason] = 'reason' in outcome ? [undefined, outcome.reason] : [outcome.target.value, undefined];
     const action = reason !== undefined ? 'skip' : value === undefined ? 'delete' : 'restore';
     const current = this.#options.dryRun === true && 'present' in outcome ? outcome.present : undefined;

@@ -5,13 +5,13 @@
 import type { Expiry, FailedCheck, TransactionOperation, Version } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, KEEP_EXPIRY, KvorumError } from '@kvorum/common';
 import type { HistoryPosition } from '@kvorum/common/internal';
-import { linkOf, supports } from '@kvorum/common/internal';
+import { linkOf } from '@kvorum/common/internal';
 import { addressOfKey } from '../core/routing/addresses.ts';
 import { throwAsNotApplied } from '../core/steps/errors.ts';
 import { checkFlag, checkInteger, checkVersion } from '../calls/options/arguments.ts';
 import { repeatAfterSplit } from '../calls/across-splits.ts';
 import type { ClientContext } from '../calls/context.ts';
-import { currentLayout, layoutWithLog } from '../calls/current-layout.ts';
+import { layoutWithLog } from '../calls/current-layout.ts';
 import type { Bytes, CallOptions } from '../calls/key-value.ts';
 import { unexpected } from '../calls/boundary/results.ts';
 import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
@@ -210,9 +210,8 @@ async function lookUp(
     currentVersion === version ? { currentVersion, value: reply.found?.value, expiry: KEEP_EXPIRY } : undefined;
   if (current !== undefined && !restoreTtl) return current;
 
-  const layout = await currentLayout(context, await context.ready(options), options, 'pastDeadlines');
-  const hasDeadlines = supports(layout, 'pastDeadlines') || undefined;
-  const filter = { ...filterOf(rangeOfKey(key), 1, 0, version), isDetailed: true, hasDeadlines } as const;
+  const layout = await context.ready(options);
+  const filter = { ...filterOf(rangeOfKey(key), 1, 0, version), isDetailed: true, hasDeadlines: true } as const;
   const history = new GroupHistory(context, options, filter, addressOfKey(layout, key));
   await history.fill();
   if (history.newest === undefined) return current;

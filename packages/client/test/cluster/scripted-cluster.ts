@@ -12,7 +12,7 @@ export function layoutOf(epoch: number, nodes: readonly NodeId[], groups: readon
   return {
     clusterId: 'c',
     epoch,
-    clusterVersion: 7,
+    clusterVersion: 8,
     routing: 'tag',
     nodes: nodes.map((id) => ({ id, address: { host: 'a', port: id }, instance: `i${id}` })),
     groups: groups.map((members, id) => ({ id, members, protocol: 'sequence-paxos' })),

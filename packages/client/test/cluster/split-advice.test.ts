@@ -51,7 +51,6 @@ it.each([
 
 it('names the steps that come before a split', () => {
   expect(viewOf(layoutOf(3, 1, 1)).advice[0]).toMatch(/set replication 3", or, .*set partitions 12"/);
-  expect(viewOf({ ...layoutOf(4, 1), clusterVersion: 7 }).advice[0]).toMatch(/finalize" and .*set partitions 12"/);
 });
 
 it('advises a split for a saturated leader, if other nodes could lead', () => {

@@ -9,28 +9,23 @@ const preparing: Layout = { ...start, epoch: 2, goal: { rebalance: true, partiti
 const committed: Layout = { ...preparing, ...layoutOf(3, THREE, [THREE, THREE, THREE]), formerCounts: [1] };
 const request = { type: 'partitions', count: 2 } as const;
 
-function accepting(layout = start): ScriptedCluster {
-  const cluster = new ScriptedCluster(layout);
+function accepting(): ScriptedCluster {
+  const cluster = new ScriptedCluster(start);
   cluster.onChange = () => ({ type: 'layout', layout: preparing });
   return cluster;
 }
 
 describe('the plan', () => {
-  it('names the disk space, the time and the clients of 0.7', async () => {
+  it('names the disk space and the time', async () => {
     const cluster = accepting();
     cluster.fieldsOf = (node) => ({
       splitNeeds: { bytes: node, commonBytes: 1, spareBytes: 9, durationMs: 10 * node },
     });
-    const shop = { token: '', address: '10.0.0.9', name: 'shop' };
-    const groups = [{ ...shop, outdatedConnections: 2 }, { name: 'new' }];
-    cluster.clientsOf = (node) => (node === 2 ? { groups, outdatedConnections: 2 } : { groups: [] });
     expect((await cluster.api.plan(request)).split).toEqual({
       from: 1,
       to: 2,
       disks: THREE.map((node) => ({ node, neededBytes: node + 1, spareBytes: 9 })),
       durationMs: 40,
-      refusedConnections: 2,
-      refusedClients: [{ node: 'n2', ...shop, connections: 2 }],
     });
   });
 
@@ -38,12 +33,6 @@ describe('the plan', () => {
     const { nodes } = await accepting().api.plan(request);
     expect(nodes.map(({ replicas }) => replicas)).toEqual(THREE.map(() => ({ before: 2, after: 3 })));
     expect(nodes.map(({ leaders }) => leaders.after)).toEqual([2, 1, 0]);
-  });
-
-  it('is refused for an old version, whose nodes could not decode the change', async () => {
-    const cluster = accepting({ ...start, clusterVersion: 7 });
-    await expect(cluster.api.change(request)).rejects.toThrow(/kvorum cluster finalize/);
-    expect(cluster.changes).toEqual([]);
   });
 });
 

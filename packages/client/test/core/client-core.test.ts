@@ -80,7 +80,7 @@ function answering(
   const layout: Layout = {
     clusterId: 'c',
     epoch: 1,
-    clusterVersion: 7,
+    clusterVersion: 8,
     routing: 'tag',
     nodes: addresses.map((address, i) => ({ id: i + 1, address, instance: `i${i}` })),
     groups: [0, 1].map((id) => ({ id, members, protocol })),

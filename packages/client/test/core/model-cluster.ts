@@ -53,7 +53,7 @@ const DELAY_MS = 2500;
 export const layout: Layout = {
   clusterId: 'c',
   epoch: 1,
-  clusterVersion: 7,
+  clusterVersion: 8,
   routing: 'tag',
   nodes: [1, 2, 3].map((id) => ({ id, address: { host: 'a', port: id }, instance: `i${id}` })),
   groups: [0, 1, 2].map((id) => ({ id, members: [1, 2, 3], protocol: 'sequence-paxos' })),

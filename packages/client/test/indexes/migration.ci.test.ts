@@ -175,18 +175,4 @@ describe('the migration of a built index', () => {
     expect(begin).not.toHaveBeenCalled();
     await other.close();
   });
-
-  it('begins when the cluster is finalized', async () => {
-    await unregistered('finalized');
-    await using other = await cluster.connect();
-    const { core, connections } = other.context();
-    const { layout } = core;
-    const old = vi.spyOn(core, 'layout', 'get').mockReturnValue({ ...layout, clusterVersion: 7 });
-    const users = emailIn(other, 'finalized');
-    await users.index('email').get('nobody');
-    expect((await registrationOf(client, users)).states).toEqual(['absent']);
-    old.mockRestore();
-    connections.events.push({ type: 'layout', layout });
-    await verified(client, users);
-  });
 });

@@ -4,17 +4,14 @@ import { listLeases } from '../../src/core/leases/lease-protocol.ts';
 import { run } from '../../src/core/steps/steps.ts';
 
 /** Lists this many leases of one partition. Returns the round trips. Each answers all open requests. */
-function roundTripsOf(count: number, clusterVersion = 8): number {
+function roundTripsOf(count: number): number {
   let state = 1;
   const random = { nextUint32: () => (state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0) };
   const ids = Array.from({ length: count }, () => drawLeaseId(random, 1)).sort((a, b) => a - b);
   const open: (() => void)[] = [];
   const requests = {
     *layout() {
-      return yield (_, done) => (
-        open.push(() => done({ clusterVersion, groups: [{ id: 0 }, { id: 1 }] })),
-        () => undefined
-      );
+      return yield (_, done) => (open.push(() => done({ groups: [{ id: 0 }, { id: 1 }] })), () => undefined);
     },
     send:
       ({ after }) =>
@@ -43,8 +40,4 @@ function roundTripsOf(count: number, clusterVersion = 8): number {
 
 it('lists the leases of one partition in twelve spans at once, after a full first page', () => {
   expect([10, 1001, 20_000].map((count) => roundTripsOf(count))).toEqual([1, 2, 3]);
-});
-
-it('lists them page by page before the finalize', () => {
-  expect(roundTripsOf(3500, 7)).toBe(4);
 });

@@ -8,7 +8,7 @@ it('refuses writes and snapshots across partitions under a register protocol', a
   const server = Object.assign(await FakeServer.start(), {
     partitions: 4,
     protocol: 'last-writer-wins',
-    clusterVersion: 7,
+    clusterVersion: 8,
   });
   onTestFinished(() => server.stop());
   const client = await connect({ servers: server.name });

@@ -38,7 +38,7 @@ const idOf = ({ key, version }: Found): string => `${key}@${version}`;
 let last: Release;
 
 beforeAll(async () => {
-  last = await Release.of('0.7');
+  last = await Release.of('0.8');
 });
 
 async function collect(records: AsyncIterable<Found>): Promise<Found[]> {

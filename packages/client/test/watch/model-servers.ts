@@ -234,7 +234,7 @@ export class ModelServers implements WatchHost {
     return {
       clusterId: 'model',
       epoch: 1,
-      clusterVersion: 7,
+      clusterVersion: 8,
       routing: 'tag',
       nodes: [],
       formerCounts: this.#formerCounts.length === 0 ? undefined : [...this.#formerCounts],

@@ -36,8 +36,6 @@ export interface ClientAccount {
   readonly holder: Holder;
   /** The requests since the connection opened. Each operation of a batch counts as one. */
   requests: number;
-  /** Whether the client runs a release that a split would lock out. */
-  isOutdated?: boolean;
   watches: number;
   /** Requests and replies in memory, apart from those in the socket's own buffer. */
   heldBytes: number;
@@ -103,8 +101,6 @@ export interface ClientGroup {
   readonly protocol: 'websocket' | 'http' | 'redis' | 'relay' | 'gateway';
   /** The number of open connections. A group stays listed with 0 for a few seconds after its last one has closed. */
   readonly connections: number;
-  /** The connections of a release that a split would lock out. Absent if there are none. */
-  readonly outdatedConnections?: number;
   /** The age of the oldest connection. */
   readonly ageMs: number;
   readonly requestsPerSecond: number;
@@ -120,8 +116,6 @@ export interface ClientList {
   readonly groups: readonly ClientGroup[];
   /** The number of connections in all matching groups, including the groups that were cut from `groups`. */
   readonly connections: number;
-  /** The sum of `outdatedConnections` over the same groups. Absent if there are none. */
-  readonly outdatedConnections?: number;
 }
 
 /** Sorts by load. A connection, a request per second, ten watches and 16 KiB weigh the same. @internal */

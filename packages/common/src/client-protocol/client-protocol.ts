@@ -110,7 +110,7 @@ export interface ExecuteRequest extends RoutedRequest {
   readonly principal?: number;
   /** The name of the principal's token, for the history. @internal */
   readonly author?: string;
-  /** The prefixes of that token, if the commands name attachments. They need cluster version 8. @internal */
+  /** The prefixes of that token, if the commands name attachments. @internal */
   readonly prefixes?: readonly Uint8Array[];
   /**
    * The reservation that a `reserve` command is about, or that a commit ends. It is not logged.

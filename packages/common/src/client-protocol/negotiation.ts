@@ -36,4 +36,4 @@ export class ProtocolRange {
 }
 
 /** The versions of the releases whose clients and servers this release works with. @internal */
-export const clientProtocols = new ProtocolRange('client', 16, CLIENT_PROTOCOL_VERSION);
+export const clientProtocols = new ProtocolRange('client', 17, CLIENT_PROTOCOL_VERSION);

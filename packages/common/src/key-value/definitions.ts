@@ -7,7 +7,6 @@ import type { Reader, Writer } from '../encoding/codec.ts';
 import type { ErrorCode } from '../errors/errors.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
-import type { FeatureName } from '../settings/features.ts';
 import type { Limits } from '../settings/limits.ts';
 import { isOfKind, NAMED_PREFIX_BYTES } from '../keys/hidden-keys.ts';
 import type { KeyRange } from '../keys/records.ts';
@@ -60,8 +59,6 @@ export interface Definition<Operation> {
   problem(operation: Operation, limits: KeyLimits): Problem | undefined;
   /** Checks valid arguments against the cluster. The state machine knows no layout, and relies on this. */
   targetProblem?(operation: Operation, target: Target): Problem | undefined;
-  /** Returns the feature that the operation needs, if it has to wait for the finalize. */
-  requiredFeature?(operation: Operation): FeatureName | undefined;
 }
 
 export interface CommandDefinition<Command> extends Definition<Command> {

@@ -18,12 +18,9 @@ export type Expiry =
   /** The key keeps the TTL or lease that it has. */
   | { readonly type: 'keep' }
   | { readonly type: 'ttl'; readonly ttlMs: number }
-  /**
-   * The key expires at a log time of its group, which the history has reported, and at the latest after `ttlMs`. Needs
-   * cluster version 8.
-   */
+  /** The key expires at a log time of its group, which the history has reported, and at the latest after `ttlMs`. */
   | { readonly type: 'past-deadline'; readonly ttlMs: number; readonly deadlineMs: number }
-  /** Like `ttl`. The key also stores `unixMs`, the same deadline by the sender's clock. Needs cluster version 8. */
+  /** Like `ttl`. The key also stores `unixMs`, the same deadline by the sender's clock. */
   | { readonly type: 'unix-deadline'; readonly ttlMs: number; readonly unixMs: number }
   /** A new key gets this TTL, and an existing one keeps its expiry. */
   | { readonly type: 'initial-ttl'; readonly ttlMs: number }

@@ -8,7 +8,6 @@ import {
   TRANSACTION_BYTES_MAX,
   TRANSACTION_READ_BYTES_MAX,
 } from '../settings/limits.ts';
-import { hasRule } from '../settings/features.ts';
 import { shareOf } from '../settings/shares.ts';
 import type { ResultDefinition } from './definitions.ts';
 import { anyBytes, readKind } from '../encoding/fields.ts';
@@ -60,8 +59,7 @@ export function failureText(code: FailureCode, layout?: Layout): string {
 }
 
 function leaseLimitsText(layout?: Layout): string {
-  const share = (limit: number): number =>
-    layout !== undefined && hasRule(layout, 'sharedLimits') ? shareOf(limit, layout.groups.length - 1) : limit;
+  const share = (limit: number): number => (layout === undefined ? limit : shareOf(limit, layout.groups.length - 1));
   return (
     `a partition has at most ${share(LEASES_PER_GROUP_MAX)} leases and lock claims and ` +
     `${share(LEASED_BYTES_PER_GROUP_MAX)} bytes of leased key names, and a lease at most ${share(LEASE_KEYS_MAX)} keys ` +

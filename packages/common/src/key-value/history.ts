@@ -56,9 +56,9 @@ export interface HistoryQuery extends Paged {
   readonly changesMax: number;
   /** Also asks for the details of each change, and for the reach. */
   readonly isDetailed?: true | undefined;
-  /** With `isDetailed`, also asks for the deadlines and the log time. Needs cluster version 8. */
+  /** With `isDetailed`, also asks for the deadlines and the log time. */
   readonly hasDeadlines?: true | undefined;
-  /** Asks for the keys of this descendant in place of the group's own. Needs cluster version 8. */
+  /** Asks for the keys of this descendant in place of the group's own. */
   readonly heir?: GroupId | undefined;
 }
 
@@ -189,10 +189,6 @@ export const historyQuery: Definition<HistoryQuery> = {
     const heir = hasHeir && { heir: reader.uint(PARTITIONS_MAX) };
     const [sinceWallMs, version, changesMax] = [reader.uint(), readOptionalUint(reader), reader.uint()];
     return { type: 'history', key, end, before, sinceWallMs, version, changesMax, ...detail, ...heir };
-  },
-  requiredFeature: ({ isDetailed, hasDeadlines, heir }) => {
-    if (heir !== undefined) return 'splits';
-    return isDetailed && hasDeadlines ? 'pastDeadlines' : undefined;
   },
   problem: (query, limits) =>
     rangeProblem(query, limits) ??

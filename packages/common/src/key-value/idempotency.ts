@@ -105,7 +105,6 @@ export const idempotentCommand: CommandDefinition<IdempotentCommand> = {
     return definitionOf(command.type).problem(command, limits);
   },
   targetProblem: ({ command }, target) => definitionOf(command.type).targetProblem?.(command, target),
-  requiredFeature: ({ command }) => definitionOf(command.type).requiredFeature?.(command),
   grows: ({ command }) => definitionOf(command.type).grows(command),
   deletes: ({ command }) => definitionOf(command.type).deletes?.(command) === true,
   needsAdmin: ({ command }) => definitionOf(command.type).needsAdmin?.(command) === true,

@@ -1,5 +1,5 @@
 /**
- * The queries for the marks, entries and registrations of indexes, from cluster version 8. They work at every
+ * The queries for the marks, entries and registrations of indexes. They work at every
  * consistency level and on a cluster snapshot. An answer's `state` is undefined if the index is not registered in the
  * group, and is read at the same revision as the rest of the answer.
  */

@@ -1,12 +1,11 @@
 /**
- * The commands that register an index in a group, from cluster version 8. The group then marks the records whose
+ * The commands that register an index in a group. The group then marks the records whose
  * entries may be wrong. docs/internals/indexes.md has the rules. The `key` of a command is the index's marker.
  */
 import type { Reader, Writer } from '../encoding/codec.ts';
 import { readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
 import { bucketPrefixOf } from '../keys/index-keys.ts';
 import type { Version } from '../keys/records.ts';
-import type { FeatureName } from '../settings/features.ts';
 import type { CommandDefinitions, KeyLimits, Problem, ResultDefinition } from './definitions.ts';
 import { badRequest, integerProblem, keylessProblem, keyValueProblem } from './definitions.ts';
 
@@ -59,7 +58,7 @@ export interface IndexRegistered {
 }
 
 /** What the definitions of all operations on indexes have in common. */
-export const indexFeature = { displayName: 'an index', requiredFeature: (): FeatureName => 'indexes' } as const;
+export const indexFeature = { displayName: 'an index' } as const;
 
 const registration = { ...indexFeature, metricLabel: 'atomic', isGroupAddressed: true, payloadBytes: () => 0 } as const;
 

@@ -1,5 +1,5 @@
 /**
- * The checks and operations with which a transaction maintains indexes, from cluster version 8.
+ * The checks and operations with which a transaction maintains indexes.
  * docs/internals/indexes.md has the rules. All keys are whole stored keys, and only `key` routes a step.
  *
  * Where the index is not registered, the checks fail, and the operations with a marker do nothing.

@@ -2,12 +2,11 @@
  * The commands on leases. A lease has a part in its home group and in each group where it has keys; the home part lists
  * the others. A part belongs to the principal that created it. The sender chooses the group.
  *
- * The key of `lease-grant` and `lease-list` is the prefix of the client's namespace, from cluster version 8. All other
+ * The key of `lease-grant` and `lease-list` is the prefix of the client's namespace. All other
  * commands have the empty key.
  */
 import type { Reader, Writer } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
-import type { FeatureName } from '../settings/features.ts';
 import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, LEASES_PER_COMMAND_MAX, PARTITIONS_MAX } from '../settings/limits.ts';
 import type { CommandDefinitions, KeyLimits, Problem, ResultDefinitions, Target } from './definitions.ts';
 import { badRequest, countProblem, integerProblem, keylessProblem, tooLarge } from './definitions.ts';
@@ -97,7 +96,6 @@ export const leaseCommands: CommandDefinitions<LeaseCommand> = {
       ttlMs: reader.uint(),
       remainingMs: reader.uint(),
     }),
-    requiredFeature: namespaceFeature,
     problem: (grant, limits) =>
       namespaceProblem(grant, limits) ??
       leaseIdProblem(grant.lease) ??
@@ -171,7 +169,6 @@ export const leaseCommands: CommandDefinitions<LeaseCommand> = {
     tag: 11,
     write: (writer, { after }) => void writer.uint(after),
     read: (reader, key) => ({ type: 'lease-list', key, after: reader.uint() }),
-    requiredFeature: namespaceFeature,
     problem: namespaceProblem,
   },
 };
@@ -211,10 +208,6 @@ export function leaseTtlProblem(ttlMs: number): Problem | undefined {
 export function homeProblem(lease: LeaseId, { group }: Target): Problem | undefined {
   const home = homeOfLease(lease);
   return home === group ? undefined : badLease(lease, `has its home in group ${home}, not in group ${group}`);
-}
-
-function namespaceFeature({ key }: LeaseCommand): FeatureName | undefined {
-  return key.length === 0 ? undefined : 'leaseNamespaces';
 }
 
 function namespaceProblem({ key }: LeaseCommand, { keyBytesMax }: KeyLimits): Problem | undefined {

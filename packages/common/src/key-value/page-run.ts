@@ -8,7 +8,6 @@
  */
 import type { Reader, Writer } from '../encoding/codec.ts';
 import type { Layout } from '../layout/layout.ts';
-import { supports } from '../settings/features.ts';
 import { shareOf } from '../settings/shares.ts';
 
 /** The bounds of a run. It ends with the page that reaches either of them. @internal */
@@ -20,7 +19,7 @@ export interface PageRun {
 
 /** A query whose answer may be followed by further pages. */
 export interface Paged {
-  /** Asks for a run. Needs cluster version 8. @internal */
+  /** Asks for a run. @internal */
   readonly run?: PageRun | undefined;
 }
 
@@ -34,7 +33,7 @@ export function runFor(items = Infinity): PageRun {
 
 /** The pages that each group of this layout may have in flight for one walk. @internal */
 export function runPagesOf(layout: Layout): number {
-  return supports(layout, 'pageRuns') ? shareOf(1, layout.groups.length - 1) : 1;
+  return shareOf(1, layout.groups.length - 1);
 }
 
 /** Shortens the run of a query to what the layout allows. A run of one page is a plain query. @internal */

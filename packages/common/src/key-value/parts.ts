@@ -8,7 +8,7 @@ import type { CommandDefinitions, Problem, Target } from './definitions.ts';
 import { badRequest, keylessProblem, keyValueProblem } from './definitions.ts';
 import type { Version } from '../keys/records.ts';
 import type { Steps } from './transactions.ts';
-import { groupsOfSteps, featureOfSteps, readSteps, skipSteps, stepsDefinition } from './transactions.ts';
+import { groupsOfSteps, readSteps, skipSteps, stepsDefinition } from './transactions.ts';
 import type { IntentId } from './two-phase.ts';
 import { ITEM_BYTES, readDataGroup, TIME_MS_MAX } from './two-phase.ts';
 
@@ -54,7 +54,6 @@ export const partsCommands: CommandDefinitions<PartsCommand> = {
     ...stepsDefinition,
     ...feature,
     tag: 26,
-    requiredFeature: featureOfSteps,
     write: (writer, command) => stepsDefinition.write(writer.uint(command.number), command),
     read: (reader, key) => ({ type: 'part', key, number: reader.uint(), ...readSteps(reader) }),
     skip: (reader) => {

@@ -2,7 +2,6 @@
  * The `atomic` command: checks and operations on the keys of one group, executed all or nothing at one revision. The
  * checks come first. The operations follow in order, and each sees the effects of the earlier ones.
  */
-import type { FeatureName } from '../settings/features.ts';
 import type { Reader, Writer } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
@@ -50,7 +49,7 @@ export type TransactionCheck =
   | { readonly type: 'value'; readonly key: Uint8Array; readonly value: Uint8Array }
   /** The claim with this fencing token holds the lock named `key`. Otherwise the command fails with `lock-lost`. */
   | { readonly type: 'lock'; readonly key: Uint8Array; readonly token: Version }
-  /** The key is absent or has this value: a unique entry is free, or names this record. From cluster version 8. */
+  /** The key is absent or has this value: a unique entry is free, or names this record. */
   | { readonly type: 'absent-or-value'; readonly key: Uint8Array; readonly value: Uint8Array }
   | IndexCheck;
 
@@ -82,8 +81,6 @@ export type TransactionOperation =
   /** Like `touch`, but the key gets a new version, so that a version check notices it. Watchers get a put. */
   | { readonly type: 'expire'; readonly key: Uint8Array; readonly expiry: Expiry }
   | IndexOperation;
-
-type Step = TransactionCheck | TransactionOperation;
 
 /** A transaction, or one group's share of it. @internal */
 export interface Steps {
@@ -171,21 +168,7 @@ export const atomicCommand: CommandDefinition<AtomicCommand> = {
     return { type: 'atomic', key, checks, operations };
   },
   skip: skipSteps,
-  requiredFeature: featureOfSteps,
 };
-
-export function featureOfSteps({ checks, operations }: Steps): FeatureName | undefined {
-  if (checks.some(usesIndexes) || operations.some(usesIndexes)) return 'indexes';
-  const uses = (type: Expiry['type']): boolean =>
-    operations.some((step) => 'expiry' in step && step.expiry.type === type);
-  if (uses('past-deadline')) return 'pastDeadlines';
-  return uses('unix-deadline') ? 'unixDeadlines' : undefined;
-}
-
-function usesIndexes(step: Step): boolean {
-  if (step.type === 'put' || step.type === 'delete') return formOf(step) !== step.type;
-  return step.type === 'absent-or-value' || isIndexStep(step);
-}
 
 /** The keys and lock names that route the transaction and its steps. */
 function keysOfSteps(steps: Steps): Uint8Array[] {

@@ -21,7 +21,6 @@ import type { Version } from '../keys/records.ts';
 import type { Committed, Rejected, Steps } from './transactions.ts';
 import {
   groupsOfSteps,
-  featureOfSteps,
   readSteps,
   shareProblem,
   skipSteps,
@@ -192,7 +191,6 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
     ...stepsDefinition,
     ...feature,
     tag: 16,
-    requiredFeature: featureOfSteps,
     write: (writer, command) => stepsDefinition.write(command.yields ? writer.uint(EXTENDED) : writer, command),
     read: (reader, key) => {
       const yields = reader.takeMarker(EXTENDED);

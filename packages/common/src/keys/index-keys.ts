@@ -6,7 +6,6 @@
  * under that prefix, unless it belongs to the indexes of a nested bucket.
  */
 import { bytesToMapKey, mapKeyToBytes } from '../encoding/codec.ts';
-import { supports } from '../settings/features.ts';
 import { isHidden } from './hidden-keys.ts';
 
 const MARKER = /^([^]*)#index#[nu][^#,/]*,$/;
@@ -49,17 +48,6 @@ export function isRecordOf(prefix: Uint8Array, key: Uint8Array): boolean {
 /** Whether the key is a marker, an entry or a stamp. Within a bucket, it belongs to a nested bucket. @internal */
 export function isIndexKey(key: string): boolean {
   return INDEX_KEY.test(key);
-}
-
-/**
- * Whether the key is an entry that follows its record: servers delete it, and clients repair it. A revert or a partial
- * restore causes such changes itself, so they are no conflicts. It marks each record that it writes, and may therefore
- * leave a changed entry alone.
- *
- * @internal
- */
-export function isMaintainedEntry(layout: Parameters<typeof supports>[0], key: Uint8Array): boolean {
-  return supports(layout, 'indexes') && isEntryKey(key);
 }
 
 function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {

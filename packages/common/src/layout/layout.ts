@@ -62,7 +62,7 @@ export interface ChangeGoal {
   /** The number of members that every group is to have. Absent if each keeps its size. */
   readonly replication?: number | undefined;
   /**
-   * The number of partitions that a split is to give, which needs cluster version 8. The split has committed once the
+   * The number of partitions that a split is to give. The split has committed once the
    * layout has that many.
    */
   readonly partitions?: number | undefined;
@@ -105,7 +105,7 @@ export interface Layout {
   /**
    * Present while one node leads every group that it hosts (`kvorum cluster set leaders single`), which needs cluster
    * version 7. `preferred` is the member that the operator has named for that, if any. `isDefault` means that no
-   * operator has chosen the setting, so a split ends it. That needs cluster version 8.
+   * operator has chosen the setting, so a split ends it.
    */
   readonly singleLeader?:
     | { readonly preferred?: NodeId | undefined; readonly isDefault?: true | undefined }
@@ -123,7 +123,7 @@ export function clusterVersionOf(layout: Pick<Layout, 'clusterVersion'>): number
 }
 
 /** The oldest cluster version under which this release serves data. @internal */
-export const SERVED_VERSION_MIN = 7;
+export const SERVED_VERSION_MIN = 8;
 /** The cluster version that this release introduces. @internal */
 export const CLUSTER_VERSION_MAX = 9;
 

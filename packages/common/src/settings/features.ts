@@ -1,30 +1,8 @@
 /**
- * What depends on a cluster version. A _feature_ waits for the finalize, because the previous release lacks it. A
- * _rule_ is selected by the version that a log entry or a stored layout names. The next release drops a feature's gate,
- * but a rule is permanent: replicas replay an old log from different positions, and must read it alike. Stateless.
+ * What depends on a cluster version. A _rule_ is selected by the version that a log entry or a layout names, so a new
+ * one waits for the finalize. A rule for entries is permanent: replicas replay an old log from different positions, and
+ * must read it alike. Stateless.
  */
-
-/** The cluster version that introduces each feature. @internal */
-export const SINCE = {
-  /** The history records the deadlines of values, and a put can name the deadline that a revert restores. */
-  pastDeadlines: 8,
-  /** TTLs count downtime: entries carry credits and their leader's term, and stored logs have a time stamp. */
-  downtimeCredits: 8,
-  /** A lease records the namespace that granted it, and a namespace lists only its own leases. */
-  leaseNamespaces: 8,
-  /** A command carries its token's prefixes, which must cover the owners of the attachments that it names. */
-  pageRights: 8,
-  /** A key with a TTL also stores its deadline as a Unix time, which Redis commands report and compare. */
-  unixDeadlines: 8,
-  /** Groups register indexes, mark the records of unaware writers, and delete the entries of removed records. */
-  indexes: 8,
-  /** Partitions can split. */
-  splits: 8,
-  /** An interrupted replica snapshot goes on from the records that its receiver has kept. */
-  resumedTransfers: 8,
-  /** A query may ask for a run of pages. */
-  pageRuns: 8,
-} as const;
 
 /** The cluster version that introduced each rule. */
 const RULE_SINCE = {
@@ -57,11 +35,14 @@ const RULE_SINCE = {
   /** A lease can span every partition. */
   wideLeases: 6,
 
-  downtimeCredits: SINCE.downtimeCredits,
-  pastDeadlines: SINCE.pastDeadlines,
+  /** TTLs count downtime: entries carry credits and their leader's term. */
+  downtimeCredits: 8,
+  /** The history records the deadlines of values. */
+  pastDeadlines: 8,
   /** The limits on which replicas agree follow the count of partitions (shares.ts). */
   sharedLimits: 8,
-  unixDeadlines: SINCE.unixDeadlines,
+  /** A key with a TTL also stores its deadline as a Unix time, which Redis commands report and compare. */
+  unixDeadlines: 8,
   /** A purge of the whole history waits for the removal of expired keys, as the purge of a range does. */
   wholePurgeWaits: 8,
 
@@ -71,16 +52,8 @@ const RULE_SINCE = {
   storedLostTime: 9,
 } as const;
 
-/** @internal */
-export type FeatureName = keyof typeof SINCE;
-
 /** A layout or an entry's header. One that names no version has version 1. */
 type Versioned = { readonly clusterVersion?: number | undefined } | undefined;
-
-/** Whether a running cluster with this layout may use the feature. @internal */
-export function supports(layout: Versioned, feature: FeatureName): boolean {
-  return (layout?.clusterVersion ?? 1) >= SINCE[feature];
-}
 
 /** Whether an entry's header or a stored layout was written under the rule. @internal */
 export function hasRule(stored: Versioned, rule: keyof typeof RULE_SINCE): boolean {

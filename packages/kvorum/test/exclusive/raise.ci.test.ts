@@ -27,7 +27,7 @@ const formatOf = (cluster: Cluster, place: number): string =>
 async function expectWhole(cluster: Cluster): Promise<void> {
   const client = await cluster.connect({ timeoutMs: WAIT_MS_MAX });
   await expectSmallKeys({ client });
-  expect(client.layout?.clusterVersion).toBe(7);
+  expect(client.layout?.clusterVersion).toBe(8);
 }
 
 describe.each(sampleOf(COMMITS, COMMITS.length))('the data of %s', (commit) => {

@@ -26,7 +26,7 @@ it.concurrent.for(sampleOf([4, 5, 6, 9], 3))(
     const expected = unpack(`format-${format}`, at('.'));
     expect(readdirSync(at('n1/state')).join()).toContain('table-');
     expect(await served(at('.'), { after: readFileSync(at('session-token'), 'utf8') })).toEqual(expected);
-    expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('10\n');
+    expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('11\n');
   },
 );
 
@@ -364,7 +364,7 @@ describe.concurrent('the data of release bef07cfe', () => {
     for (const place of [0, 1, 2, 3]) renameSync(path.join(cwd, `d2500${place}`), at(`n${place + 1}`));
     const prepare = async (client: Client): Promise<void> => {
       expect(await client.verify()).toMatchObject({ keys: 2705, differing: 0 });
-      expect(readFileSync(at('n4/FORMAT'), 'utf8')).toBe('10\n');
+      expect(readFileSync(at('n4/FORMAT'), 'utf8')).toBe('11\n');
       expect(await client.cluster.finalize()).toEqual({ clusterVersion: 9, changed: true });
       await expectTtls(client);
     };

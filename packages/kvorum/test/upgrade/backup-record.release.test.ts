@@ -59,7 +59,7 @@ it("the backup record uses the server's clock, survives FLUSHALL and a crash, an
   await node.change('set', 'backup-interval', 'off');
   expect(await recordOn(node)).toMatchObject({ takenMs, everyMs: null });
 
-  const released = await Release.of('0.7');
+  const released = await Release.of('0.8');
   expect(await outputOf(released.kvorum('client', '-s', node.endpoint, 'restore', file))).toMatch(/\b1 key\b/);
   expect(await recordOn(node)).toMatchObject({ takenMs: null });
 });

@@ -10,7 +10,7 @@ import { outputOf, Release } from '@kvorum/test-support/servers/release';
 const options = { timeoutMs: WAIT_MS_MAX };
 const formatOf = (directory: string) => Number(readFileSync(path.join(directory, 'FORMAT'), 'utf8'));
 
-it('the releases never share a server, and only open() finalizes the directory', async () => {
+it('open() refuses a directory that a program of 0.7 has open, and upgrades it afterwards', async () => {
   const [earlier, current] = [(await Release.of('0.7')).local, Release.current.local];
   const directory = testBench().directory('data');
   {
@@ -19,19 +19,25 @@ it('the releases never share a server, and only open() finalizes the directory',
     const message = expect.stringMatching(/is in use by process \d+, which does not share it/);
     await expect(current.open(directory, options)).rejects.toMatchObject({ code: 'unavailable', message });
   }
-  const format = formatOf(directory);
-  expect(await outputOf(Release.current.kvorum('client', '-s', directory, 'get', 'city'))).toContain('Lund');
-  expect(formatOf(directory)).toBe(format);
-  await (await earlier.open(directory, options)).close();
-
   const refusal = { code: 'unsupported-version' };
   {
     await using db = await current.open(directory, options);
-    expect((await db.get('city'))?.text).toBe('Lund');
-    expect(formatOf(directory)).toBeGreaterThan(format);
+    expect([(await db.get('city'))?.text, formatOf(directory)]).toEqual(['Lund', 12]);
     await expect(earlier.open(directory, options)).rejects.toMatchObject(refusal);
   }
   await expect(earlier.open(directory, options)).rejects.toMatchObject(refusal);
+});
+
+it('a command leaves a directory of 0.8 to that release', async () => {
+  const last = (await Release.of('0.8')).local;
+  const directory = testBench().directory('data');
+  {
+    await using db = await last.open(directory, options);
+    await db.put('city', 'Lund');
+  }
+  expect(await outputOf(Release.current.kvorum('client', '-s', directory, 'get', 'city'))).toContain('Lund');
+  expect(formatOf(directory)).toBe(11);
+  await (await last.open(directory, options)).close();
 });
 
 it('a command raises the directory of a lone server of 0.3, and open() finalizes it', async () => {
@@ -42,7 +48,7 @@ it('a command raises the directory of a lone server of 0.3, and open() finalizes
   const { directory } = cluster.node(0);
 
   expect(await outputOf(Release.current.kvorum('client', '-s', directory, 'get', 'city'))).toContain('Lund');
-  expect(formatOf(directory)).toBe(10);
+  expect(formatOf(directory)).toBe(11);
   await using db = await Release.current.local.open(directory, options);
-  expect([(await db.get('city'))?.text, formatOf(directory)]).toEqual(['Lund', 11]);
+  expect([(await db.get('city'))?.text, formatOf(directory)]).toEqual(['Lund', 12]);
 });

@@ -16,7 +16,7 @@ async function startNode(release = Release.current, clusterSize = 1) {
   const runAs = (program: Release, ...words: string[]) =>
     program.kvorum('client', '-s', cluster.endpoints[0], ...words);
   return {
-    client: await cluster.connect(),
+    client: await cluster.connect({}, release),
     redis: ioredisAt({ bench, port: ports[0] }),
     runAs,
     run: (...words: string[]) => runAs(Release.current, ...words),
@@ -90,7 +90,7 @@ it.each(['0.4', '0.5'] as const)(
     for (const file of [
       await source.export(release),
       await source.export(release, '--snapshot'),
-      await source.export(),
+      await target.export(),
     ]) {
       await target.redis.flushall();
       await outputOf(target.run('import', file));

@@ -11,7 +11,7 @@ import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { outputOf, Release } from '@kvorum/test-support/servers/release';
 
 async function setUp() {
-  const release = await Release.of('0.7');
+  const release = await Release.of('0.8');
   const bench = testBench();
   const { cluster, ports } = await formRedisCluster(bench, 3, { partitions: 2 });
   const client = await cluster.connect();
@@ -28,7 +28,7 @@ async function fill(redis: RespClient, key: string, batches = 1): Promise<void> 
   for (let batch = 0; batch < batches; batch += 1) expect(await redis.call('rpush', key, ...items)).toMatch(/^:/);
 }
 
-it('a client of 0.7 backs up no retained page, and restores a list over its edited, retained pages', async () => {
+it('a client of 0.8 backs up no retained page, and restores a list over its edited, retained pages', async () => {
   const { bench, port, count, released, awaitOwners } = await setUp();
   using redis = await RespClient.open(port);
   await fill(redis, 'kept');
@@ -53,7 +53,7 @@ it('a client of 0.7 backs up no retained page, and restores a list over its edit
   await released('client', 'verify');
 });
 
-it('a purge by a client of 0.7 erases the retained pages of its keys, and spares a reverted list', async () => {
+it('a purge by a client of 0.8 erases the retained pages of its keys, and spares a reverted list', async () => {
   const { cluster, port, client, released, awaitOwners } = await setUp();
   using redis = await RespClient.open(port);
   const isStored = (key: string) =>

@@ -33,7 +33,7 @@ export interface Deadline {
 interface Expiring {
   readonly key: string;
   readonly ttl: Ttl;
-  /** The Unix time to store with a numeric TTL. It needs cluster version 8. */
+  /** The Unix time to store with a numeric TTL. */
   readonly unixMs?: number;
 }
 
@@ -46,7 +46,6 @@ export type Change =
 export interface LayoutSummary {
   readonly routing: Layout['routing'];
   readonly partitions: number;
-  readonly clusterVersion: number;
   readonly hasQuotas?: boolean;
   /** The fewest replicas that have stored an acknowledged write, in any partition. */
   readonly quorum?: number;

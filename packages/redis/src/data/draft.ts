@@ -6,7 +6,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { KEY_TTL_MS_MAX } from '@kvorum/common';
-import { extended, supports } from '@kvorum/common/internal';
+import { extended } from '@kvorum/common/internal';
 import { checkResultBytes } from '../resp/encode-reply.ts';
 import { VALUE_BYTES_MAX } from '../limits.ts';
 import type { Reply } from '../resp/reply.ts';
@@ -287,12 +287,7 @@ export class Draft {
       // Unlike `touch`, `expire` raises the version, so the checks of other transactions notice the new TTL.
       else this.#writes.changes.push({ type: 'expire', key, ttl });
     }
-    const changes = this.#writes.finish();
-    return this.#storesDeadlines() ? changes.map((change) => this.#withUnixTime(change)) : changes;
-  }
-
-  #storesDeadlines(): boolean {
-    return supports(this.host.layout, 'unixDeadlines');
+    return this.#writes.finish().map((change) => this.#withUnixTime(change));
   }
 
   #withUnixTime(change: Change): Change {
@@ -363,7 +358,7 @@ export class Draft {
     const isRelative = typeof given === 'number';
     const ttl = isRelative ? given : given.ttlMs;
     if (ttl > KEY_TTL_MS_MAX) return { isWritten, ttl: 'none' };
-    const isWrittenBack = ttl === this.#reportedTtls.get(key) && (isRelative || !this.#storesDeadlines());
+    const isWrittenBack = isRelative && ttl === this.#reportedTtls.get(key);
     if (isWrittenBack) return { isWritten, ttl: 'keep' };
     return { isWritten, ttl, unixMs: isRelative ? this.host.nowMs + ttl : given.unixMs };
   }

@@ -2,7 +2,6 @@
 import type { Client } from '@kvorum/client';
 import { asStored, unlessForeign } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
-import { clusterVersionOf } from '@kvorum/common';
 import type { LayoutSummary } from '../data/draft-host.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
 import type { Counterpart } from './digest.ts';
@@ -24,7 +23,7 @@ export type Outcome = 'written' | 'replaced' | 'unchanged' | 'kept';
 export type OnPage = () => Promise<void>;
 
 export function shapeOf(layout: Layout): LayoutSummary {
-  return { routing: layout.routing, partitions: layout.groups.length - 1, clusterVersion: clusterVersionOf(layout) };
+  return { routing: layout.routing, partitions: layout.groups.length - 1 };
 }
 
 /** Returns the digest of the value that a key has in the cluster; undefined for a void link. */

@@ -19,7 +19,7 @@ const ATTEMPTS_MAX = 10;
 /** Bounds the decoded pages. Only a forged tree reaches it. */
 const RESULT_BYTES_MAX = 8 * 1024 * 1024;
 /** Only writes depend on the layout. */
-const ANY_LAYOUT = { routing: 'tag', partitions: 1, clusterVersion: 0 } as const;
+const ANY_LAYOUT = { routing: 'tag', partitions: 1 } as const;
 
 /** Returns the stored value of a key; undefined if it is absent, or a page that the caller may not read. */
 export type ReadStored = (key: string) => Promise<string | undefined>;

@@ -13,11 +13,11 @@ import type { Reply } from '../../src/resp/reply.ts';
 /** The limit of a cluster. */
 const OPERATIONS_MAX = 5000;
 
-export const FINALIZED: LayoutSummary = { routing: 'tag', partitions: 4, clusterVersion: 7 };
+export const LAYOUT: LayoutSummary = { routing: 'tag', partitions: 4 };
 
 export class MemoryStore {
   readonly keys: Map<string, string>;
-  layout = FINALIZED;
+  layout = LAYOUT;
   resultBytesMax = RESULT_BYTES_MAX;
   /** The reads so far, and their rounds. */
   reads = 0;

@@ -16,7 +16,7 @@ import type { ScriptRun } from '../../src/execution/threads/script-runner.ts';
 import { ScriptRunner } from '../../src/execution/threads/script-runner.ts';
 import { ordinaryLimits, RESULT_BYTES_MAX } from '../../src/limits.ts';
 import type { Protocol } from '../../src/resp/encode-reply.ts';
-import { FINALIZED } from './memory-store.ts';
+import { LAYOUT } from './memory-store.ts';
 
 type Words = readonly string[];
 
@@ -85,7 +85,7 @@ export class ScriptPlaces {
       return true;
     };
     const steps = commands.map((words) => requestOf([words], { protocol, database: 0 }));
-    const host = { reads, nowMs: 1_800_000_000_000, clock: createServerClock(), layout: FINALIZED };
+    const host = { reads, nowMs: 1_800_000_000_000, clock: createServerClock(), layout: LAYOUT };
     const run = {
       account: unlistedAccount(['test']),
       deadlineMs: Infinity,

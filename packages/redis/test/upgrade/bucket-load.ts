@@ -28,7 +28,7 @@ const byKey = (records) => new Map(records.map(({ key, value }) => [key, value])
 class Program {
   readonly name: string;
   readonly records = new Map<string, User>();
-  users: ReturnType<typeof open>;
+  readonly users: ReturnType<typeof open>;
 
   constructor(name: string, client: Client) {
     this.name = name;
@@ -67,11 +67,6 @@ export function startBucketLoad(bench: Bench, clients: Record<string, Client>) {
 
   return {
     progress: () => workers.progress(STEPS_PER_PHASE),
-    /** Moves all programs to this client, and waits until they have left their former ones. */
-    async moveTo(client: Client) {
-      for (const program of programs) program.users = open(client);
-      await workers.progress();
-    },
     /** Checks that the bucket and each index have exactly the acknowledged records. */
     async check(client: Client) {
       await workers.stop();

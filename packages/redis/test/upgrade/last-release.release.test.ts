@@ -36,18 +36,17 @@ async function expectQuotas(client: Client) {
   ]);
 }
 
-it('an upgrade from 0.7 and a split keep a queue running, and lose no job, entry, record or quota', async () => {
+it('an upgrade from 0.8 and a split keep a queue running, and lose no job, entry, record or quota', async () => {
   const bench = testBench();
-  const last = await Release.of('0.7');
+  const last = await Release.of('0.8');
   const { cluster, ports, start } = await planRedisCluster(bench, 3, { partitions: completeOr(12, 4) });
   ports.forEach((port, place) => cluster.start(place, { program: last.server, flags: ['--redis-port', `${port}`] }));
   await cluster.healthy();
   const load = new Load(bench, [loadClient(await cluster.connect({}, last))], { keyOf: sharedKeys(25), pauseMs: 20 });
   const patient = { timeoutMs: WAIT_MS_MAX };
-  const [oldClient, newClient] = [await cluster.connect(patient, last), await cluster.connect(patient)];
-  let client = oldClient;
+  const [client, newClient] = [await cluster.connect(patient, last), await cluster.connect(patient)];
   await setQuotas(client);
-  const bucket = startBucketLoad(bench, { old: oldClient, new: newClient });
+  const bucket = startBucketLoad(bench, { old: client, new: newClient });
   const group = await startGroupLoad(bench, ports);
 
   const [added, ran] = [new Set(), new Set()];
@@ -104,9 +103,6 @@ it('an upgrade from 0.7 and a split keep a queue running, and lose no job, entry
   });
   await load.check(cluster.client());
 
-  // A split refuses the clients of the last release.
-  client = newClient;
-  await bucket.moveTo(newClient);
   const partitions = 2 * (client.layout!.groups.length - 1);
   await during(async () => {
     const split = cluster.node(0).kvorum('cluster', 'set', 'partitions', `${partitions}`, '--yes');

@@ -438,7 +438,6 @@ async function startWeb(
     budget,
     registry,
     identity: () => running.node && { clusterId: running.node.clusterId, node: running.node.id },
-    layout: () => running.node?.knownLayout,
     addressOf: (id) => running.node?.addressOf(id),
     hostNames: acceptedHostNames(flags, security),
     guard,

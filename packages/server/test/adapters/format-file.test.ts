@@ -17,11 +17,11 @@ describe('the FORMAT file of a data directory', () => {
 
   it('is written as plain text in a new directory, and accepted at the next start', () => {
     checkDataFormat(directory);
-    expect(readFileSync(file(), 'utf8')).toBe('10\n');
+    expect(readFileSync(file(), 'utf8')).toBe('11\n');
     expect(readdirSync(directory)).toEqual(['FORMAT']);
     for (const database of ['log', 'state']) mkdirSync(path.join(directory, database));
     checkDataFormat(directory);
-    expect(readFileSync(file(), 'utf8')).toBe('10\n');
+    expect(readFileSync(file(), 'utf8')).toBe('11\n');
   });
 
   it('can be raised to a newer format, but never lowered', () => {
@@ -49,7 +49,7 @@ describe('the FORMAT file of a data directory', () => {
   it('is written even if a crashed start left FORMAT.new behind', () => {
     writeFileSync(`${file()}.new`, '');
     checkDataFormat(directory);
-    expect(readFileSync(file(), 'utf8')).toBe('10\n');
+    expect(readFileSync(file(), 'utf8')).toBe('11\n');
   });
 
   it('that is newer is refused, with both formats named, and left as it is', () => {
@@ -76,7 +76,7 @@ describe('the FORMAT file of a data directory', () => {
     (name) => {
       for (const part of ['records', 'log', 'state']) mkdirSync(path.join(directory, part, name), { recursive: true });
       checkDataFormat(directory);
-      expect(readFileSync(file(), 'utf8')).toBe('10\n');
+      expect(readFileSync(file(), 'utf8')).toBe('11\n');
     },
   );
 

@@ -118,7 +118,6 @@ describe('with 8 MiB of deleted values around two keys', () => {
         othersOf: () => [2],
         incarnationOf: () => 1,
         isAlive: () => true,
-        resumesTransfers: () => true,
         isDelayed: () => false,
         onInstalled: () => undefined,
       };

@@ -46,7 +46,6 @@ export function fakeNode(pages: Partial<PageSources> = {}, names: readonly strin
     pages: { ...quietPages, ...pages },
     ...admission(settings),
     identity: () => undefined,
-    layout: () => undefined,
     addressOf: () => undefined,
     onClient: (socket) => clients.push(socket),
     peerProtocols: () => peerProtocolsAt(),

@@ -196,12 +196,12 @@ describe('another protocol version', () => {
   const peer = PEER_PROTOCOL_VERSION;
   it.each<[string, string[], string]>([
     [CLIENT_PATH, [`kvorum.client.${client + 1}`], 'too old for a client of release 0.10; upgrade the server'],
-    [CLIENT_PATH, ['kvorum.client.14', 'kvorum.client.15'], 'of release 0.6; upgrade it to 0.7 or later'],
-    [CLIENT_PATH, [], `client protocol 16 to ${client}, you offered none`],
-    [CLIENT_PATH, [PEER_SUBPROTOCOL], `client protocol 16 to ${client}, you offered ${PEER_SUBPROTOCOL}`],
+    [CLIENT_PATH, ['kvorum.client.15', 'kvorum.client.16'], 'of release 0.7; upgrade it to 0.8 or later'],
+    [CLIENT_PATH, [], `client protocol 17 to ${client}, you offered none`],
+    [CLIENT_PATH, [PEER_SUBPROTOCOL], `client protocol 17 to ${client}, you offered ${PEER_SUBPROTOCOL}`],
     [PEER_PATH, [`kvorum.peer.${peer + 1}`], 'release 0.9, which is too old for a node of release 0.10'],
     [PEER_PATH, ['kvorum.peer.11', 'kvorum.peer.10'], 'release 0.9, and its cluster accepts no node of release 0.3'],
-    [PEER_PATH, [CLIENT_SUBPROTOCOL], `peer protocol 15 to ${peer}, you offered ${CLIENT_SUBPROTOCOL}`],
+    [PEER_PATH, [CLIENT_SUBPROTOCOL], `peer protocol 16 to ${peer}, you offered ${CLIENT_SUBPROTOCOL}`],
   ])('at %s, offered as %j, gets a 426 that names the versions', async (path, protocols, reason) => {
     const refused = await upgrade(await serve(fakeNode()), path, protocols);
     expect(refused).toMatch(/^426 this server /);

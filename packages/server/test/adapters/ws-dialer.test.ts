@@ -38,7 +38,7 @@ it.each<[string, string, ErrorCode?]>([
 
 it('a refusal by an old server names both releases', async () => {
   expect(await refusalBy('426 Upgrade Required', 'this server speaks client protocol 10 to 15\n')).toEqual([
-    'the server runs release 0.6, which is too old for a client of release 0.9; upgrade the server to 0.7 or later',
+    'the server runs release 0.6, which is too old for a client of release 0.9; upgrade the server to 0.8 or later',
     'unsupported-version',
   ]);
 });

@@ -31,8 +31,8 @@ describe('the client handshake', () => {
       `kvorum.client.${client + 1}`,
       'this server runs release 0.9, which is too old for a client of release 0.10; upgrade the server',
     ],
-    ['', `this server speaks client protocol 16 to ${client}, you offered none`],
-    ['kvorum.peer.1', `this server speaks client protocol 16 to ${client}, you offered kvorum.peer.1`],
+    ['', `this server speaks client protocol 17 to ${client}, you offered none`],
+    ['kvorum.peer.1', `this server speaks client protocol 17 to ${client}, you offered kvorum.peer.1`],
   ])('refuses version "%s" with 426', async (protocol, body) => {
     expect(await refusedUpgrade(cluster.address(0), { protocol })).toEqual({ status: 426, body });
   });

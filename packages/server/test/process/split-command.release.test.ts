@@ -63,15 +63,6 @@ it('refuses bad input with the remedy, and changes nothing', async () => {
   expect(await cluster.node(0).layout()).toMatchObject({ epoch });
 });
 
-it('refuses a cluster that is not finalized', async () => {
-  const cluster = await Cluster.plan(testBench(), 1, { partitions: 1 });
-  cluster.start(0, { program: (await Release.of('0.7')).server });
-  await cluster.healthy();
-  await cluster.restart(0);
-  expect((await split(cluster, '2')).output).toMatch(/needs cluster version 8; .*kvorum cluster finalize/);
-  expect((await cluster.node(0).layout()).goal).toBeUndefined();
-});
-
 it('goes on without the command, and refuses another split meanwhile', async () => {
   const cluster = await Cluster.plan(testBench(), 3, { partitions: 1 });
   cluster.startAll({ flags: SLOW });

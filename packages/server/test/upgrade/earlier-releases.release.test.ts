@@ -14,7 +14,7 @@ const PATIENT = { timeoutMs: WAIT_MS_MAX / 2 };
 /** The flush of such a value would make a value file, which the releases before 0.3 cannot read. */
 const LARGE = 'large'.repeat(100_000);
 
-describe.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6'] as const)('release %s', (name) => {
+describe.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6', '0.7'] as const)('release %s', (name) => {
   it('serves on while one upgraded node waits, takes that node back, and is raised after a stop', async () => {
     const old = await Release.of(name);
     const cluster = await form(old, old, old);
@@ -36,7 +36,7 @@ describe.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6'] as const)('release %s',
     for (const place of [1, 2]) start(cluster, place, current);
     const client = await cluster.connect(PATIENT);
     expect(await client.get('before')).toMatchObject({ text: LARGE, version });
-    expect(formats(cluster)).toEqual([format, 10, 10]);
+    expect(formats(cluster)).toEqual([format, 11, 11]);
 
     // The raised cluster refuses the old node. The node's release still opens its directory.
     await start(cluster, 0, old).logged(new RegExp(`runs release 0.9, and .* no node of release ${name}`));
@@ -50,7 +50,7 @@ describe.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6'] as const)('release %s',
     const before = tree();
     expect(await start(cluster, 0, old).exit()).toMatchObject({ code: 1 });
     expect(tree()).toBe(before);
-    cluster.startAll({ program: (await Release.of('0.7')).server });
+    cluster.startAll({ program: (await Release.of('0.8')).server });
     await cluster.healthy();
     expect(await client.get('during')).toMatchObject({ text: 'the wait' });
   });
@@ -61,13 +61,13 @@ describe.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6'] as const)('release %s',
     await start(cluster, 1, await Release.of(name)).logged(
       new RegExp(`runs release 0.9, .* node of release ${name}; upgrade it`),
     );
-    expect(readFileSync(path.join(cluster.node(1).directory, 'FORMAT'), 'utf8')).not.toBe('10\n');
+    expect(readFileSync(path.join(cluster.node(1).directory, 'FORMAT'), 'utf8')).not.toBe('11\n');
   });
 });
 
-describe('a cluster of 0.7 that was never finalized', () => {
+describe('a cluster of 0.8 that was never finalized', () => {
   async function unfinalized() {
-    const [old, last] = [await Release.of('0.6'), await Release.of('0.7')];
+    const [old, last] = [await Release.of('0.7'), await Release.of('0.8')];
     const cluster = await form(old, old, old);
     await cluster.endAll('SIGTERM');
     cluster.startAll({ program: last.server });
@@ -82,25 +82,25 @@ describe('a cluster of 0.7 that was never finalized', () => {
     const client = await cluster.connect();
     await expect(client.get('kept')).rejects.toMatchObject({
       code: 'unsupported-version',
-      message: expect.stringMatching(/cluster version 6.*release 0\.9.*kvorum cluster finalize/) as string,
+      message: expect.stringMatching(/cluster version 7.*release 0\.9.*kvorum cluster finalize/) as string,
     });
-    expect(await status(cluster)).toMatchObject({ clusterVersion: 6, upgrade: 'ready' });
-    expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 7\n' });
+    expect(await status(cluster)).toMatchObject({ clusterVersion: 7, upgrade: 'ready' });
+    expect(await admin(cluster, 'finalize')).toEqual({ status: 0, output: 'OK the cluster version is now 8\n' });
     expect(await client.get('kept')).toMatchObject({ text: 'yes' });
   });
 
   it('serves on while one upgraded node waits, and is raised by a second one', async () => {
     const { cluster, last, lastClient } = await unfinalized();
     await cluster.server(2).end('SIGTERM');
-    await start(cluster, 2, current).logged(/run 0.7 on every node and finalize first/);
+    await start(cluster, 2, current).logged(/run 0.8 on every node and finalize first/);
     await Promise.all(Array.from({ length: 20 }, (_, at) => lastClient.put(`during/${at}`, 'the wait')));
     expect((await last.kvorum('cluster', 'status', '-s', seed(cluster))).output).toContain('release 0.9 waits');
-    expect(formats(cluster)).toEqual([9, 9, 9]);
+    expect(formats(cluster)).toEqual([10, 10, 10]);
 
     await restart(cluster, 1, current);
-    await until('the raise on n1', WAIT_MS_MAX, async () => (await cluster.server(0).status()).clusterVersion === 7);
+    await until('the raise on n1', WAIT_MS_MAX, async () => (await cluster.server(0).status()).clusterVersion === 8);
     expect(await lastClient.verify()).toMatchObject({ keys: 21, differing: 0 });
     await restart(cluster, 0, current);
-    expect(await outputOf(admin(cluster, 'finalize'))).toContain('is now 8');
+    expect(await outputOf(admin(cluster, 'finalize'))).toContain('is now 9');
   });
 });

@@ -49,9 +49,9 @@ it('verify and restore name the collection that a 0.3 client omitted from a back
   expect(await backUpAndRestore()).toMatchObject(incomplete);
 });
 
-it('a client of 0.7 restores a backup with settings', async () => {
+it('a client of 0.8 restores a backup with settings', async () => {
   const { cluster, at } = await serve(Release.current);
-  expect(await outputOf((await Release.of('0.7')).kvorum(...at, 'restore', fixturePath('settings.backup')))).toContain(
+  expect(await outputOf((await Release.of('0.8')).kvorum(...at, 'restore', fixturePath('settings.backup')))).toContain(
     '2 keys',
   );
   const keys = await Readable.from((await cluster.connect()).keys()).toArray();

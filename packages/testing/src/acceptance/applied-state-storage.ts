@@ -360,8 +360,7 @@ function addInstalls(add: Add): void {
       if (rig.port.unfinishedInstalls === undefined) return;
       const unfinished = (): ReadonlyMap<GroupId, StateInstall> => rig.port.unfinishedInstalls?.() ?? new Map();
       await state.commit(1, 'a=1');
-      await state.add(rig.port.install(1, { outlastsRestart: true }), 'b=2 c=3 d=4');
-      await state.add(rig.port.install(2), 'x=1');
+      await state.add(rig.port.install(1), 'b=2 c=3 d=4');
       await rig.reopen();
       assert.deepEqual([[...unfinished().keys()], state.dump(1)], [[1], 'a=1']);
       const install = unfinished().get(1) as StateInstall;

@@ -69,9 +69,9 @@ export class MemoryStateStorage implements AppliedStateStorage {
     return this.#shadows.noteOf(group);
   }
 
-  install(group: GroupId, { outlastsRestart } = { outlastsRestart: false }): StateInstall {
+  install(group: GroupId): StateInstall {
     const staged = new Map<string, Uint8Array>();
-    if (outlastsRestart) this.#unfinished.set(group, staged);
+    this.#unfinished.set(group, staged);
     return this.#installOf(group, staged);
   }
 

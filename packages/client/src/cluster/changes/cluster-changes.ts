@@ -15,7 +15,7 @@ import type { ChangePlan, ClusterChanges, ClusterOptions, RecoveryPlan } from '.
 import { fencingIntactGroups } from './recovery-fence.ts';
 import { learnersOf, planRecovery, recoveryChange } from '../status/recovery-plan.ts';
 import { resolveChange } from './resolve-change.ts';
-import { planSplit, requireSplits } from './split-plan.ts';
+import { planSplit } from './split-plan.ts';
 import { submitChange } from './submit.ts';
 import type { ClusterContext, Survey } from '../status/survey.ts';
 import { requireAnswer, survey } from '../status/survey.ts';
@@ -96,9 +96,8 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
 }
 
 async function planChange(context: ClusterContext, before: Survey, change: ClusterChange): Promise<ChangePlan> {
-  if (change.type === 'partitions') requireSplits(before.layout);
   const after = await submitChange(context, before, change, true);
-  const split = change.type === 'partitions' ? await planSplit(context, before, after) : undefined;
+  const split = change.type === 'partitions' ? planSplit(before, after) : undefined;
   return { ...describePlan(before, after), ...(split && { split }) };
 }
 

@@ -4,7 +4,7 @@
  */
 import type { Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP, METADATA_PROTOCOL, nodeName } from '@kvorum/common';
-import { dataGroups, intendedMembers, nodeNames, pluralize, SPLIT_FACTOR_MAX, supports } from '@kvorum/common/internal';
+import { dataGroups, intendedMembers, nodeNames, pluralize, SPLIT_FACTOR_MAX } from '@kvorum/common/internal';
 import type { NodeAnswer } from './node-answer.ts';
 
 /** This count spreads evenly over two, three, four or six nodes. */
@@ -59,8 +59,7 @@ function splitCommands(layout: Layout): string {
   const present = dataGroups(layout).length;
   const wanted = Math.max(ADVISED_PARTITIONS_MIN, stayingNodes(layout).length);
   const factor = Math.min(Math.ceil(wanted / present), SPLIT_FACTOR_MAX);
-  const split = `"kvorum cluster set partitions ${present * factor}"`;
-  return supports(layout, 'splits') ? split : `"kvorum cluster finalize" and ${split}`;
+  return `"kvorum cluster set partitions ${present * factor}"`;
 }
 
 function stayingNodes({ nodes }: Layout): NodeId[] {

@@ -1,16 +1,14 @@
 /** Implements `client.lease` and `client.leases`. Stateless. */
 import type { GroupId, LeaseStatus } from '@kvorum/common';
 import { encodeUtf8, formatLeaseId, KvorumError } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import { describeLease, listLeases } from '../../core/leases/lease-protocol.ts';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
-import { currentLayout, requireFeature } from '../../calls/current-layout.ts';
 import { badArgument } from '../../calls/options/arguments.ts';
 import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { checkLeaseId, checkLeaseTtl } from './lease-arguments.ts';
 import type { LeaseContext } from './lease-context.ts';
 import { LeaseHandle } from './lease-handle.ts';
-import type { Lease, LeaseInfo, LeaseOptions, Leases, RequestOptions } from './leases.ts';
+import type { Lease, LeaseInfo, LeaseOptions, Leases } from './leases.ts';
 
 export async function grantLease(context: LeaseContext, options: LeaseOptions, home?: GroupId): Promise<Lease> {
   refuseUnknownOptions('lease', options, { ...known.wait, ttlMs: true, renew: true, ...known.internal });
@@ -18,20 +16,12 @@ export async function grantLease(context: LeaseContext, options: LeaseOptions, h
   const { renew = true, idempotency } = options;
   if (typeof renew !== 'boolean') throw badArgument('renew must be a boolean', renew);
   const { engine } = context;
-  const namespace = context.scope.keyScope.prefix === '' ? undefined : await namespaceToRecord(context, options);
+  const namespace = encodeUtf8(context.scope.keyScope.prefix);
   const grant =
     idempotency === undefined ? engine.grant(ttlMs, renew, { home, namespace }) : engine.grantOnce(ttlMs, idempotency);
   const lease = await context.request(options, grant);
   if (renew && idempotency === undefined) context.endOnClose(lease, 'owned');
   return new LeaseHandle(context, lease);
-}
-
-/** The prefix of the view's namespace, or undefined if the cluster's version cannot record it with a lease. */
-async function namespaceToRecord({ scope }: LeaseContext, options: RequestOptions): Promise<Uint8Array | undefined> {
-  const { context, keyScope } = scope;
-  const cached = context.core.layout ?? (await context.ready(options));
-  const layout = await currentLayout(context, cached, options, 'leaseNamespaces');
-  return supports(layout, 'leaseNamespaces') ? encodeUtf8(keyScope.prefix) : undefined;
 }
 
 export function leasesById(context: LeaseContext): Leases {
@@ -51,10 +41,7 @@ export function leasesById(context: LeaseContext): Leases {
 
     async list(options = {}) {
       refuseUnknownOptions('leases.list', options, known.wait);
-      const { prefix } = scope.keyScope;
-      if (prefix !== '')
-        await requireFeature(scope.context, 'leaseNamespaces', 'listing the leases of a namespace', options);
-      const listing = engine.procedure(listLeases, encodeUtf8(prefix));
+      const listing = engine.procedure(listLeases, encodeUtf8(scope.keyScope.prefix));
       const leases = await context.request(options, listing).catch(throwAsNotApplied);
       return leases.sort((a, b) => a.lease - b.lease).map(infoOf);
     },

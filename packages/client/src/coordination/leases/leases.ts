@@ -86,8 +86,6 @@ export interface Leases {
   /**
    * Returns this principal's leases, including those of its locks. A namespace lists only the leases that were granted
    * within it. The partitions are not read at one instant.
-   *
-   * @throws `unsupported-version` for a namespace below cluster version 8.
    */
   list(options?: RequestOptions): Promise<LeaseInfo[]>;
   /**

@@ -33,7 +33,7 @@ const CLOSE_WAIT_MS = 1000;
 interface LeasePlace {
   /** The lease's home group. The default is a random group. */
   readonly home?: GroupId | undefined;
-  /** The prefix of the namespace whose listings show the lease. It needs the feature `leaseNamespaces`. */
+  /** The prefix of the namespace whose listings show the lease. */
   readonly namespace?: Uint8Array | undefined;
 }
 

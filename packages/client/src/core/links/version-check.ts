@@ -1,5 +1,5 @@
 /**
- * The client's one check of the cluster version. Nodes of release 0.7 also serve a cluster that was never
+ * The client's one check of the cluster version. Nodes of the previous release also serve a cluster that was never
  * finalized, and this client may only show and finalize that. Nodes of this release hand out no such layout. Stateless.
  */
 import type { Layout, ReplyBody, RequestBody } from '@kvorum/common';

@@ -9,7 +9,7 @@
  * 3. An entry proves nothing. Its user reads the record and computes its position again, so a stale entry is
  *    harmless.
  * 4. An entry is deleted, or given to another record, only by a transaction that has read its record and has found, or
- *    made, the entry stale. From cluster version 8, the servers also delete an entry that has left its record's list.
+ *    made, the entry stale. The servers also delete an entry that has left its record's list.
  * 5. The entry of a unique value has one key, which every claim checks and writes, so at most one claim commits.
  * 6. `touch` and `persist` leave a record's version, so they also write its stamp. A transaction that copies a
  *    record's TTL to an entry reads the stamp first, and so conflicts with them.

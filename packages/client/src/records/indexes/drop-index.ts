@@ -1,6 +1,5 @@
 /** Implements the option `drop` of `reindex()`. Stateless. */
 import type { TransactionCheck } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import { atomicCommand, commit } from '../../keys/writes/commit.ts';
 import { batchesOf } from './batches.ts';
@@ -31,7 +30,7 @@ export async function dropUndeclared(
 /** Deletes the marker first, so that look-ups fail. Stops if another program begins to build the index again. */
 async function drop(source: KeySource, marker: string): Promise<void> {
   await deleteIf(source, [], [marker]);
-  if (supports(source.layout, 'indexes')) await unregister(source, marker);
+  await unregister(source, marker);
   for await (const entries of batchesOf(scanEntries(source, marker))) {
     const keys = entries.map(({ key }) => key);
     if (!(await deleteIf(source, [unchanged(marker, undefined)], keys))) return;

@@ -1,15 +1,15 @@
 /** Builds the operations that write entries, and that tell the servers which entries a record has. Stateless. */
-import type { Expiry, Layout, TransactionOperation } from '@kvorum/common';
+import type { Expiry, TransactionOperation } from '@kvorum/common';
 import { encodeUtf8, NO_EXPIRY } from '@kvorum/common';
 import type { Coverage } from '@kvorum/common/internal';
-import { isIndexKey, supports } from '@kvorum/common/internal';
+import { isIndexKey } from '@kvorum/common/internal';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import { entryTtlMs } from './entry-lifetime.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 /** Whether a write of this record can cover its indexes. Servers take no key of a nested index for a record. */
-export function canCover(layout: Layout, key: string): boolean {
-  return supports(layout, 'indexes') && !isIndexKey(key);
+export function canCover(key: string): boolean {
+  return !isIndexKey(key);
 }
 
 export function coverageOf({ marker }: StoredIndex, entryKeys: readonly string[]): Coverage {

@@ -11,7 +11,6 @@
  * of a stale entry may still come, so a run deletes no entry and verifies nothing.
  */
 import type { Versioned } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { mapBatches } from './batches.ts';
 import { readStored } from './commit-plans.ts';
@@ -31,7 +30,7 @@ export const DUPLICATES_MAX = 1000;
 
 export class IndexBuild {
   readonly index: StoredIndex;
-  /** Undefined below cluster version 8, and if the cluster has no room. */
+  /** Undefined if the cluster has no room. */
   readonly registration: Registration | undefined;
   written = 0;
   deleted = 0;
@@ -53,7 +52,6 @@ export class IndexBuild {
 
   /** Begins with a marker that the caller has read. */
   static async resume(source: KeySource, index: StoredIndex, marker: Versioned | undefined): Promise<IndexBuild> {
-    if (!supports(source.layout, 'indexes')) return new IndexBuild(source, index, marker, undefined);
     const found = saysBuilt(marker) ? await readRegistration(source, index) : undefined;
     const registration = found !== undefined && isVerified(found) ? found : await register(source, index);
     return new IndexBuild(source, index, marker, registration);

@@ -2,7 +2,7 @@
 import type { GroupId, Layout } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
 import type { IndexListAnswer, IndexListQuery } from '@kvorum/common/internal';
-import { dataGroups, supports } from '@kvorum/common/internal';
+import { dataGroups } from '@kvorum/common/internal';
 import { hasLog } from '../../core/data-path/admission.ts';
 
 export type ListedIndex = IndexListAnswer['indexes'][number] & { readonly group: GroupId };
@@ -12,7 +12,7 @@ export async function listIndexes(
   layout: Layout | undefined,
   ask: (group: GroupId, query: IndexListQuery) => Promise<unknown>,
 ): Promise<ListedIndex[]> {
-  if (layout === undefined || !supports(layout, 'indexes') || !hasLog(layout)) return [];
+  if (layout === undefined || !hasLog(layout)) return [];
   const listIn = async (group: GroupId): Promise<ListedIndex[]> => {
     const listed: ListedIndex[] = [];
     for (let key: Uint8Array | undefined = NO_KEY; key !== undefined;) {

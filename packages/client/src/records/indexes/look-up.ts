@@ -9,7 +9,7 @@
  * State: the marks that the call has seen, and the candidates among their records. Invariant: after `catchUp`, each
  * record that has a wanted position throughout the call has its entry on the page of that position, or is a candidate.
  */
-import type { GroupId, PageEntry, ScanQuery, Versioned } from '@kvorum/common';
+import type { GroupId, ScanQuery, Versioned } from '@kvorum/common';
 import { groupOfKey, groupsOfPrefix } from '@kvorum/common';
 import type {
   IndexEntriesQuery,
@@ -19,7 +19,6 @@ import type {
   IndexMark,
   IndexState,
 } from '@kvorum/common/internal';
-import { supports } from '@kvorum/common/internal';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { textDecoder } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
@@ -103,13 +102,7 @@ export class LookUp<Output> {
   /** Reads one entry. */
   async entry(entryKey: string): Promise<Lead | undefined> {
     const key = keyBytes(entryKey);
-    const { layout } = this.source;
-    const group = groupOfKey(layout, key);
-    if (!supports(layout, 'indexes')) {
-      const { found, served } = await this.source.query(group, { type: 'get', key }, 'value');
-      this.#onRead?.(entryKey, found, served);
-      return found && leadOf(this.index, { ...plainEntry({ key, ...found }), served });
-    }
+    const group = groupOfKey(this.source.layout, key);
     const { entries, served } = await this.#read(group, (marksAfter) => {
       return { type: 'index-entry', key, marker: this.#marker, detail: 'records', marksAfter };
     });
@@ -120,11 +113,6 @@ export class LookUp<Output> {
 
   /** Reads the entries that a scan of their keys would return. */
   async page(group: GroupId, scan: ScanQuery, detail: IndexEntryDetail): Promise<GroupPage<IndexEntry>> {
-    if (!supports(this.source.layout, 'indexes')) {
-      // A finalize during the scan would allow a run, whose later pages would not be converted.
-      const page = await this.source.query(group, { ...scan, run: undefined }, 'page');
-      return { ...page, entries: page.entries.map(plainEntry) };
-    }
     const { key, reverse, keysMax } = scan;
     const end = scan.end as Uint8Array;
     const { entries, next, served } = await this.#read(group, (marksAfter) => {
@@ -287,11 +275,6 @@ export class LookUp<Output> {
 
 export function leadOf(index: StoredIndex, entry: Scanned<IndexEntry>): Lead {
   return { entryKey: textDecoder.decode(entry.key), key: index.holderIn(entry.holder), entry };
-}
-
-/** An entry that was read as an ordinary key, below cluster version 8. */
-function plainEntry({ key, version, value }: PageEntry): IndexEntry {
-  return { key, version, holder: value as Uint8Array, record: undefined, isListed: false };
 }
 
 /** Whether a read with these options may return a state that is older than one which the client has seen. */

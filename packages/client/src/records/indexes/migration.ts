@@ -6,7 +6,6 @@
  * at a time; nothing here rejects, keeps the process alive or delays `close`.
  */
 import { KvorumError } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import { backgroundClock } from '../../adapters/system-clock.ts';
 import { backoffMs } from '../../core/steps/retry.ts';
 import { onAbort } from '../../calls/boundary/bridge.ts';
@@ -29,7 +28,7 @@ type Outcome = 'done' | 'again' | 'refused';
 
 const migrationsByClient = new WeakMap<ClientContext, Migrations>();
 
-/** Starts the migration of a built index, unless it is pending. Below cluster version 8, it waits for the finalize. */
+/** Starts the migration of a built index, unless it is pending. */
 export function migrate(context: ClientContext, index: StoredIndex): void {
   let migrations = migrationsByClient.get(context);
   if (migrations === undefined) {
@@ -44,13 +43,12 @@ class Migrations {
   readonly #pending = new Set<string>();
   readonly #closing = new AbortController();
   /** Resolves when the next attempt may start. */
-  #turn: Promise<unknown>;
+  #turn: Promise<unknown> = Promise.resolve();
 
   constructor(context: ClientContext) {
     this.#context = context;
     if (context.calls.isDraining) this.#closing.abort();
     context.calls.onDrain(() => this.#closing.abort());
-    this.#turn = this.#finalized();
   }
 
   request(index: StoredIndex): void {
@@ -79,14 +77,6 @@ class Migrations {
     if (build.registration === undefined) return 'refused';
     if (!build.isVerified && !build.isRestoring) await runBuilds(source, [build]);
     return build.isVerified ? 'done' : 'again';
-  }
-
-  /** Resolves at cluster version 8, or when the client has closed. */
-  async #finalized(): Promise<void> {
-    const { core, connections } = this.#context;
-    if (supports(core.layout, 'indexes')) return;
-    for await (const event of connections.events.subscribe([]))
-      if (event.type === 'layout' && supports(event.layout, 'indexes')) return;
   }
 
   #pause(delayMs: number): Promise<void> {

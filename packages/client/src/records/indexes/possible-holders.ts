@@ -5,7 +5,6 @@
  * any other index, the writer must scan the bucket.
  */
 import { groupOfKey } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import { repeatAfterSplit } from '../../calls/across-splits.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { BucketIndexes } from './bucket-indexes.ts';
@@ -38,8 +37,8 @@ export async function prepareToAdd(
   index: StoredIndex,
   entryKeys: ReadonlySet<string>,
 ): Promise<PossibleHolders> {
-  const { context, layout, options } = source;
-  const mustSettle = index.isUnique && entryKeys.size > 0 && supports(layout, 'indexes');
+  const { context, options } = source;
+  const mustSettle = index.isUnique && entryKeys.size > 0;
   const settled = mustSettle ? await repeatAfterSplit(() => settle(source, index, entryKeys)) : undefined;
   const inBuiltIndex: PossibleHolders = (entryKey) => settled?.holders.get(entryKey) ?? [];
   // Only a built index is verified.
@@ -55,7 +54,6 @@ export async function prepareToAdd(
 
 /** Asks one partition, because a write that claims nothing must not depend on all of them. */
 async function isVerifiedAtMarker(source: KeySource, index: StoredIndex): Promise<boolean> {
-  if (!supports(source.layout, 'indexes')) return false;
   const state = await readState(source, index, groupOfKey(source.layout, keyBytes(index.marker)));
   return state?.isVerified === true;
 }

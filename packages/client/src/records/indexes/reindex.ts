@@ -1,6 +1,6 @@
 /** Implements `bucket.reindex()`. Stateless. */
 import type { ClientContext } from '../../calls/context.ts';
-import { currentLayout, layoutWithLog } from '../../calls/current-layout.ts';
+import { layoutWithLog } from '../../calls/current-layout.ts';
 import { badArgument, checkOptions } from '../../calls/options/arguments.ts';
 import type { BucketIndexes } from './bucket-indexes.ts';
 import { dropUndeclared } from './drop-index.ts';
@@ -21,7 +21,7 @@ export async function reindex(
   if (onProgress !== undefined && typeof onProgress !== 'function')
     throw badArgument('onProgress must be a function', onProgress);
   const call = { signal, timeoutMs, onServed };
-  await currentLayout(context, await layoutWithLog(context, 'indexes', call), call, 'indexes');
+  await layoutWithLog(context, 'indexes', call);
   return KeySource.use(context, call, (source) => buildAndDrop(source, indexes, drop, onProgress));
 }
 

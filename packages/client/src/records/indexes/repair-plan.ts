@@ -7,7 +7,6 @@
 import type { TransactionCheck, TransactionOperation, Versioned } from '@kvorum/common';
 import { encodeUtf8, equalBytes } from '@kvorum/common';
 import type { IndexMark } from '@kvorum/common/internal';
-import { supports } from '@kvorum/common/internal';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { Plan } from './commit-plans.ts';
@@ -130,13 +129,11 @@ export class RepairPlanner {
     // An entry without a TTL cannot expire too early, so only a TTL needs the check.
     const needsCheck = entryKeys.length > 0 && recordTtlMs !== undefined;
     const expiry = entryExpiry(needsCheck ? await this.#readCheckedTtlMs() : undefined);
-    const isCovered = supports(this.#source.layout, 'indexes');
-    return entryKeys.map((entryKey) => entryPut(keyBytes(entryKey), this.#repair.key, expiry, isCovered));
+    return entryKeys.map((entryKey) => entryPut(keyBytes(entryKey), this.#repair.key, expiry, true));
   }
 
   /** Sets the entry list, and removes the marks. An entry that has left a mark, and is not listed, is stale. */
   #coverSteps(entryKeys: readonly string[], isDuplicate: boolean): TransactionOperation[] {
-    if (!supports(this.#source.layout, 'indexes')) return [];
     const { index, marks = [] } = this.#repair;
     const marker = keyBytes(index.marker);
     const entries = entryKeys.map((entryKey) => keyBytes(entryKey));

@@ -1,5 +1,4 @@
 /** Deletes the entries that belong to no record, by invariant 4 of bucket-indexes.ts. Stateless. */
-import { supports } from '@kvorum/common/internal';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import { batchesOf } from './batches.ts';
 import type { Plan } from './commit-plans.ts';
@@ -28,7 +27,7 @@ export async function deleteStaleEntries(
     const record = await readStored(source, recordKey);
     if (await index.belongsTo(scanned.key, holder, record)) return STAYS;
     // A record that exists may list the entry. An uncovered delete marks it, so that its list gets repaired.
-    const covered = (record === undefined && supports(source.layout, 'indexes')) || undefined;
+    const covered = record === undefined || undefined;
     return {
       checks: [unchanged(scanned.key, entry), unchanged(recordKey, record)],
       operations: [{ type: 'delete', key: keyBytes(scanned.key), covered }],
@@ -48,7 +47,7 @@ export async function deleteStaleEntries(
  * mark, and the repair of its absent record deletes it.
  */
 export async function deleteUnlistedEntries(source: KeySource, index: StoredIndex): Promise<void> {
-  const registration = supports(source.layout, 'indexes') ? await readRegistration(source, index) : undefined;
+  const registration = await readRegistration(source, index);
   if (registration === undefined || !isVerified(registration)) {
     await deleteStaleEntries(source, index);
     return;

@@ -51,7 +51,7 @@ export class DirectPuts {
     if (write.type !== 'put' || write.expiry.type === 'keep') return undefined;
     const layout = this.#context.core.layout ?? (await this.#context.ready(options));
     const group = this.#onlyGroupIn(layout);
-    if (group === undefined || !canCover(layout, key)) return undefined;
+    if (group === undefined || !canCover(key)) return undefined;
     if (
       this.#rejections >= REJECTIONS_MAX &&
       !(await KeySource.use(this.#context, options, (source) => this.#wouldPass(source, group)))

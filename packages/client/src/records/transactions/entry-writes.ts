@@ -2,7 +2,7 @@
  * Adds to a transaction the operations that keep indexes in step with its records, by the invariants of
  * indexes/bucket-indexes.ts. Stateless.
  *
- * Invariant: from cluster version 8, each write covers the indexes that its bucket declares, so only a duplicate is
+ * Invariant: each write covers the indexes that its bucket declares, so only a duplicate is
  * marked. The transaction deletes the old entries itself, because those of an unverified index may be in no list.
  */
 import type { Expiry, TransactionOperation } from '@kvorum/common';
@@ -32,7 +32,7 @@ export async function withEntries(
   const claims = movesByIndex(changes).map((moves) => new EntryClaims(read, source, moves).assign());
   const assignments = (await Promise.all(claims)).flat();
   const entryWrites = await Promise.all(assignments.map((assignment) => entryWritesOf(read, source, assignment)));
-  const covering = assignments.filter(({ change }) => canCover(source.layout, change.key));
+  const covering = assignments.filter(({ change }) => canCover(change.key));
   return [
     ...withCovers(operations, covering),
     ...changes.flatMap((change) => stampWritesOf(source, change)),
@@ -92,7 +92,7 @@ async function entryWritesOf(
   source: KeySource,
   { change, held, left }: Assignment,
 ): Promise<TransactionOperation[]> {
-  const isCovered = canCover(source.layout, change.key);
+  const isCovered = canCover(change.key);
   const keeps = change.expiry.type === 'keep';
   const needsTtl = keeps && held.some(({ isOwn }) => !isOwn);
   const expiry = entryExpiry(needsTtl ? await readRecordTtlMs(read, source, change) : ttlMsOf(change.expiry));

@@ -19,7 +19,6 @@ const covering = ['covering', bucketWrites] as const;
 /** `reindex` marks a record whose stale entry it deletes, so the covered load has none. */
 const reindexing = ['covering', [...bucketWrites, reindex]] as const;
 const plain = ['plain', [...bucketWrites, ...removals, revertPrefix]] as const;
-const lastRelease = ['release-0.7', [...bucketWrites, reindex]] as const;
 
 export const loads: readonly Load[] = [
   {
@@ -31,7 +30,7 @@ export const loads: readonly Load[] = [
     name: 'unaware',
     writers: [covering, ['knows-email', bucketWrites], ['knows-tags', bucketWrites], plain],
   },
-  { name: 'releases', writers: [reindexing, lastRelease, plain] },
+  { name: 'reindex', writers: [reindexing, ['knows-email-and-team', [...bucketWrites, reindex]], plain] },
   { name: 'damage', writers: [covering, covering, ['plain', [...bucketWrites, ...damage]]], destroysEntries: true },
   { name: 'restore', writers: [covering, ['knows-tags', bucketWrites], plain], destroysEntries: true, restores: true },
   { name: 'rebuild', writers: [covering, ['knows-tags', bucketWrites], plain], destroysEntries: true, rebuilds: true },

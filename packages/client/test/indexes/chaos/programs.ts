@@ -1,6 +1,6 @@
 /** The programs that use a bucket: clients of the library, each in a simulated process. */
-import type { Dialer, Reply } from '@kvorum/common';
-import { decodeReplies, encodeReplies, isSameAddress } from '@kvorum/common';
+import type { Dialer } from '@kvorum/common';
+import { isSameAddress } from '@kvorum/common';
 import type { VirtualTime } from '@kvorum/test-support/core/virtual-time';
 import type { World } from '../../../../../simulations/src/world/world.ts';
 import type { Client, IndexedBucket } from '../../../src/index.ts';
@@ -15,7 +15,7 @@ const DECLARED = {
   covering: indexes,
   'knows-email': { email },
   'knows-tags': { tags },
-  'release-0.7': { email, team },
+  'knows-email-and-team': { email, team },
   plain: undefined,
 };
 export type Kind = keyof typeof DECLARED;
@@ -39,7 +39,7 @@ export class Program {
         const target = world.processes.find((each) => isSameAddress(world.address(each), address)) ?? -1;
         return world.network.dial(process, target, {
           onOpen: () => enter(() => handlers.onOpen()),
-          onFrame: (frame) => enter(() => handlers.onFrame(kind === 'release-0.7' ? atVersion7(frame) : frame)),
+          onFrame: (frame) => enter(() => handlers.onFrame(frame)),
           onProgress: (isDelayed) => enter(() => handlers.onProgress?.(isDelayed)),
           onClose: (reason) => enter(() => handlers.onClose(reason)),
         });
@@ -57,13 +57,4 @@ export class Program {
   get knowsUniqueIndex(): boolean {
     return this.kind === 'covering' || this.kind === 'knows-email';
   }
-}
-
-/** A client that finds cluster version 7 in the layout behaves as release 0.7 does. */
-function atVersion7(frame: Uint8Array): Uint8Array {
-  const lower = ({ body, ...reply }: Reply): Reply => ({
-    ...reply,
-    body: body.type === 'layout' && body.layout ? { ...body, layout: { ...body.layout, clusterVersion: 7 } } : body,
-  });
-  return encodeReplies(decodeReplies(frame).map(lower));
 }

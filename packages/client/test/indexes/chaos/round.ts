@@ -3,6 +3,7 @@
  * comes to rest.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { forgetRegistrations } from '@kvorum/test-support/indexes';
 import type { VirtualTime } from '@kvorum/test-support/core/virtual-time';
 import { hasOpenTransactions } from '../../../../../simulations/src/run/judge-coordination.ts';
 import type { Run } from '../../../../../simulations/src/run/run.ts';
@@ -105,9 +106,11 @@ export class Round {
   /** Writes the first records, and returns the kind of their writer. A first record builds its writer's indexes. */
   async #fill(): Promise<Kind> {
     const { isCovered } = this.#load;
-    const kind = this.#random.pick(['covering', 'plain', 'release-0.7'] as const);
+    const kind = this.#random.pick(['covering', 'plain', 'knows-email-and-team'] as const);
     const founder = this.#start(isCovered ? 'covering' : kind);
     for (const key of KEYS) await this.#write(founder, put, key);
+    if (founder.kind === 'knows-email-and-team')
+      await founder.run(() => forgetRegistrations(founder.client, founder.users));
     return founder.kind;
   }
 
@@ -174,9 +177,9 @@ export class Round {
     await this.#time.pass(STEP_MS);
   }
 
-  /** The indexes that release 0.7 has built get verified in the background, so the builder declares no others. */
+  /** Built indexes without a registration, as release 0.7 left them, get verified in the background, so the builder declares no others. */
   async #build(founder: Kind): Promise<void> {
-    const isMigration = founder === 'release-0.7';
+    const isMigration = founder === 'knows-email-and-team';
     this.#avoidsDuplicates = !isMigration;
     if (founder !== 'covering')
       await this.#time.until(this.#write(this.#start(isMigration ? 'knows-tags' : 'covering'), reindex));

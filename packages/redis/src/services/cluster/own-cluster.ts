@@ -7,7 +7,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
 import { askThrough, StatusCollector } from '@kvorum/client/internal';
 import type { Address, GroupId, Layout, NodeId, NodeLayout, Version } from '@kvorum/common';
-import { clusterVersionOf, KvorumError } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
 import type {
   GroupAddress,
   HistoryLimits,
@@ -183,7 +183,6 @@ function shapeOf(layout: Layout): LayoutSummary {
   const shape = {
     routing: layout.routing,
     partitions: layout.groups.length - 1,
-    clusterVersion: clusterVersionOf(layout),
     hasQuotas: layout.quotas !== undefined,
     quorum: Math.floor(Math.min(...sizes) / 2) + 1,
   };

@@ -121,12 +121,7 @@ export class ClientRegistry {
     for (const { members } of disconnect ? matching : [])
       for (const member of members) this.#close(member, 'operator', 'an admin has disconnected this client');
     const connections = groups.reduce((sum, group) => sum + group.connections, 0);
-    const outdatedConnections = groups.reduce((sum, group) => sum + (group.outdatedConnections ?? 0), 0);
-    return {
-      groups: groups.slice(0, LISTED_GROUPS_MAX),
-      connections,
-      ...(outdatedConnections > 0 && { outdatedConnections }),
-    };
+    return { groups: groups.slice(0, LISTED_GROUPS_MAX), connections };
   }
 
   /**

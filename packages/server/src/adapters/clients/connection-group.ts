@@ -34,7 +34,6 @@ export class ClientConnection implements ClientAccount {
   claim: Claim;
   group: ConnectionGroup;
   requests = 0;
-  isOutdated = false;
   watches = 0;
   heldBytes = 0;
   meters: ClientAccount['meters'];
@@ -114,7 +113,6 @@ export class ConnectionGroup {
       watches += member.watches;
       bufferedBytes += member.bufferedBytes;
     }
-    const outdatedConnections = [...this.members].filter(({ isOutdated }) => isOutdated).length;
     const { token, address, via, name, protocol } = this.origin;
     const since = this.#samples[0] as Traffic & { atMs: number };
     const seconds = Math.max(nowMs - since.atMs, SAMPLE_MS) / 1000;
@@ -126,7 +124,6 @@ export class ConnectionGroup {
       name,
       protocol,
       connections: this.members.size,
-      ...(outdatedConnections > 0 && { outdatedConnections }),
       ageMs,
       requestsPerSecond: rateOf('requests'),
       receivedBytesPerSecond: rateOf('received'),

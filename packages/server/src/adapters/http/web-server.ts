@@ -8,18 +8,17 @@ import { createServer, STATUS_CODES } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
-import type { Address, Credential, Layout, NodeId, NodeIdentity, ProtocolRange, Settings } from '@kvorum/common';
+import type { Address, Credential, NodeId, NodeIdentity, ProtocolRange, Settings } from '@kvorum/common';
 import {
   CLIENT_PATH,
   clientProtocols,
-  dialectOf,
   FRAME_BYTES_MAX,
   identityHeaders,
   nodeName,
   readIdentityHeaders,
 } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { CLIENT_NAME_HEADER, describeClientMismatch, ownClientNames, REFUSAL_HEADER } from '@kvorum/common/internal';
+import { describeClientMismatch, REFUSAL_HEADER } from '@kvorum/common/internal';
 import type { WebSocket } from 'ws';
 import { WebSocketServer } from 'ws';
 import type { PortClaim } from './port-claim.ts';
@@ -56,8 +55,6 @@ export interface WebHandlers {
   readonly createApi?: ((admit: Admit) => Api) | undefined;
   /** Undefined while the node is starting. */
   identity(): NodeIdentity | undefined;
-  /** The layout, if the node knows one. */
-  layout(): Layout | undefined;
   /** Returns a member's address from the layout, unless the member is suspected. */
   addressOf(node: NodeId): Address | undefined;
   /** Called when a client has connected. `stream` is the socket under the WebSocket. */
@@ -280,14 +277,8 @@ function refusalOf(request: IncomingMessage, handlers: WebHandlers): Refusal | u
   const path = pathOf(request);
   const offered = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
   const spoken = spokenAt(path, handlers);
-  const chosen = spoken.choose(offered);
-  if (chosen === undefined) return { status: 426, reason: describeMismatch(spoken, offered) };
-  if (path === CLIENT_PATH) {
-    // A node routes no keys, and the status can name an outdated spare only if its join requests arrive.
-    if (request.headers[CLIENT_NAME_HEADER] === ownClientNames.node) return undefined;
-    const unfit = dialectOf(spoken.versionOf(chosen)).whyUnfit(handlers.layout());
-    return unfit === undefined ? undefined : { status: 426, reason: unfit };
-  }
+  if (spoken.choose(offered) === undefined) return { status: 426, reason: describeMismatch(spoken, offered) };
+  if (path === CLIENT_PATH) return undefined;
   const reason = handlers.checkPeer(request);
   return reason === undefined ? undefined : { status: 403, reason };
 }

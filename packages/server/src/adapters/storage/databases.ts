@@ -480,16 +480,16 @@ class TreeStateStorage implements OwnState, StateUpkeep, SalvageableState {
     commits.addAlone(read, () => done(found ?? lookUpSealed(() => undefined, keys, bytesMax)));
   }
 
-  install(group: GroupId, { outlastsRestart } = { outlastsRestart: false }): StateInstall {
-    return this.#install(group, outlastsRestart, undefined);
+  install(group: GroupId): StateInstall {
+    return this.#install(group, undefined);
   }
 
   unfinishedInstalls(): ReadonlyMap<GroupId, StateInstall> {
     const installs = [...this.#generations.installs];
-    return new Map(installs.map(([group, generation]) => [group, this.#install(group, true, generation)]));
+    return new Map(installs.map(([group, generation]) => [group, this.#install(group, generation)]));
   }
 
-  #install(group: GroupId, outlastsRestart: boolean, resumed: number | undefined): StateInstall {
+  #install(group: GroupId, resumed: number | undefined): StateInstall {
     const generations = this.#generations;
     let begun = resumed;
     const begin = (): number => (begun ??= generations.begin(group));
@@ -499,9 +499,9 @@ class TreeStateStorage implements OwnState, StateUpkeep, SalvageableState {
       add: (records, done) => {
         if (phase === 'aborted') return this.#database.commits.add([], done);
         const generation = begin();
-        const kept = outlastsRestart ? [generations.keepInstall(group, generation)] : [];
+        const kept = generations.keepInstall(group, generation);
         const own = records.map(({ key, value }) => ({ key: dataKey(group, generation, key), value }));
-        this.#database.commits.add([generations.recordOf(group), ...kept, ...own], done);
+        this.#database.commits.add([generations.recordOf(group), kept, ...own], done);
       },
       snapshot: (range) => snapshotOf(this.#database.tree, group, begin(), range, false),
       finish: (done) => {

@@ -17,7 +17,7 @@ import path from 'node:path';
 import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import { releaseOf } from '@kvorum/common/internal';
 import { UnknownFormat } from '../../core/index.ts';
-import { FIRST_RELEASED_FORMAT, NEWEST_VERSION, OLDEST_VERSION } from '../../core/layout/cluster-version.ts';
+import { FIRST_RELEASED_FORMAT, NEWEST_VERSION, PREVIOUS_VERSION } from '../../core/layout/cluster-version.ts';
 import { checkParts, DATA_PARTS, mountAdvice, namesIn } from './data-parts.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { holdsLmdbFiles, migrationAdvice } from './lmdb-directory.ts';
@@ -105,13 +105,13 @@ function readIfThere(file: string): string | undefined {
 }
 
 /**
- * Gives a new directory the oldest served format, because its node may join a cluster that can still be rolled
+ * Gives a new directory the previous release's format, because its node may join a cluster that can still be rolled
  * back. Throws {@link DirectoryUnusable}, or {@link UnknownFormat} for a directory of another version.
  */
 export function checkDataFormat(directory: string): void {
   if (readDataFormat(directory) === undefined) {
     refuseWrongLevel(directory);
-    writeFormat(directory, OLDEST_VERSION.dataFormat);
+    writeFormat(directory, PREVIOUS_VERSION.dataFormat);
   } else if (!hasNodeRecords(directory)) refuseOrphanedFiles(directory);
 }
 

@@ -7,14 +7,14 @@ import type { Address, NodeIdentity } from '@kvorum/common';
 import { formatAddress, identityHeaders, parseAddress, ProtocolRange, readIdentityHeaders } from '@kvorum/common';
 import { releaseOf } from '@kvorum/common/internal';
 import type { ClusterVersion } from '../../core/layout/cluster-version.ts';
-import { NEWEST_VERSION, OLDEST_VERSION } from '../../core/layout/cluster-version.ts';
+import { NEWEST_VERSION, PREVIOUS_VERSION } from '../../core/layout/cluster-version.ts';
 
 export const PEER_PATH = '/peer';
 /** The newest version of the protocol between nodes. */
 export const PEER_PROTOCOL_VERSION = NEWEST_VERSION.peerProtocol;
 
 /** The peer protocols that a member of a cluster of this version speaks. */
-export function peerProtocolsAt(version: ClusterVersion = OLDEST_VERSION): ProtocolRange {
+export function peerProtocolsAt(version: ClusterVersion = PREVIOUS_VERSION): ProtocolRange {
   return new ProtocolRange('peer', version.peerProtocol, PEER_PROTOCOL_VERSION);
 }
 

@@ -1,6 +1,6 @@
 /**
  * The cluster version: which log commands, peer messages and disk formats the nodes may use. It is a field of the
- * layout, so the metadata group decides it. A cluster that is too old to be served raises itself: see
+ * layout, so the metadata group decides it. A cluster that is older than the previous release raises itself: see
  * version-raise.ts.
  *
  * Invariants: the version only grows; a node sends and stores nothing that a binary of the cluster's version cannot
@@ -28,8 +28,8 @@ function versionNumbered(number: number): ClusterVersion {
   return { number, peerProtocol: FIRST_PEER_PROTOCOL + number - 1, dataFormat: FIRST_RELEASED_FORMAT + number - 1 };
 }
 
-/** The oldest version that this release serves. */
-export const OLDEST_VERSION = versionNumbered(SERVED_VERSION_MIN);
+/** The version of the previous release, to which a cluster can roll back. */
+export const PREVIOUS_VERSION = versionNumbered(SERVED_VERSION_MIN);
 /** New clusters start here. */
 export const NEWEST_VERSION = versionNumbered(CLUSTER_VERSION_MAX);
 
@@ -56,11 +56,11 @@ export function whyTooOld(version: number, supported = NEWEST_VERSION.number): s
 export function describeWait(layout: Layout): string {
   const version = clusterVersionOf(layout);
   const members = (layout.groups[METADATA_GROUP] as GroupLayout).members.toSorted((a, b) => a - b);
-  const [oldest, current] = [releaseOf(OLDEST_VERSION.number), releaseOf(NEWEST_VERSION.number)];
+  const [previous, current] = [releaseOf(PREVIOUS_VERSION.number), releaseOf(NEWEST_VERSION.number)];
   return (
     `the data has cluster version ${version}, of release ${releaseOf(version)}, and this node of release ${current} waits ` +
     `until the cluster has raised that to ${SERVED_VERSION_MIN}; start ${current} on a majority of ${nodeNames(members)}, ` +
     'not counting a node that has lost its data, or run "kvorum server salvage" if those are lost. ' +
-    `To upgrade without downtime instead, run ${oldest} on every node and finalize first`
+    `To upgrade without downtime instead, run ${previous} on every node and finalize first`
   );
 }

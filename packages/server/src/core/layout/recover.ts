@@ -8,8 +8,8 @@
  * splits unseen. The recovery then commits those whose cuts are in a surviving log, or else the one in preparation.
  */
 import type { ClusterChange, GroupLayout, Layout, NodeId } from '@kvorum/common';
-import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
-import { ancestorOf, commitSplit, countsOf, isSplitting, nodeNames, SINCE, splitsOf } from '@kvorum/common/internal';
+import { METADATA_GROUP } from '@kvorum/common';
+import { ancestorOf, commitSplit, countsOf, isSplitting, nodeNames, splitsOf } from '@kvorum/common/internal';
 import type { IsDown, Planner } from './moves.ts';
 import { hasQuorum, hasStarted, replan, replicationOf, without } from './moves.ts';
 import type { ChangeOutcome, Refused } from './refusal.ts';
@@ -75,9 +75,7 @@ function withUnseenSplits(layout: Layout, facts: readonly SplitFacts[]): Layout 
     .sort((a, b) => b.length - a.length);
   const unseen = logged.slice(known.length);
   if (unseen.length === 0) return commitSplit(layout);
-  // The survivors may have missed the finalize too.
-  const finalized = { ...layout, clusterVersion: Math.max(clusterVersionOf(layout), SINCE.splits) };
-  return unseen.reduce<Layout>((split, count) => commitSplit(split, count), finalized);
+  return unseen.reduce<Layout>((split, count) => commitSplit(split, count), layout);
 }
 
 function restart(group: GroupLayout, members: readonly NodeId[], revision: number): GroupLayout {

@@ -19,7 +19,6 @@ import {
   SPLIT_FACTOR_MAX,
   splitBytes,
   splitsOf,
-  supports,
 } from '@kvorum/common/internal';
 import { hasQuorum, without } from './moves.ts';
 import type { ChangeOutcome, Refused } from './refusal.ts';
@@ -134,12 +133,6 @@ function refuseCount(present: number, count: number): Refused | undefined {
 }
 
 function refuseNow(layout: Layout, isFull: (node: NodeId) => boolean): Refused | undefined {
-  if (!supports(layout, 'splits')) {
-    return refuse(
-      'a split needs cluster version 8; upgrade every node, and run "kvorum cluster finalize" first',
-      'unsupported-version',
-    );
-  }
   if (layout.goal !== undefined || layout.groups.some(({ move }) => move !== undefined)) {
     return refuse(
       'another change is in progress; wait until "kvorum cluster status" shows its end, or stop it with "kvorum cluster cancel"',

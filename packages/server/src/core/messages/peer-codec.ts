@@ -72,11 +72,11 @@ const kinds = [
   'sync-time-reply',
   'complaint',
   'decision-request',
-  // A `forward-by` whose request also has prefixes. It needs cluster version 8.
+  // A `forward-by` whose request also has prefixes.
   'forward-within',
   'time',
   'split-report',
-  // These three need cluster version 8. The first has `kept`, and the second is a `snapshot-part` with `compared`.
+  // Of these three, the first has `kept`, and the second is a `snapshot-part` with `compared`.
   'snapshot-request-kept',
   'snapshot-differences',
   'snapshot-inventory',

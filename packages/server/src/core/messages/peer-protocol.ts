@@ -116,7 +116,7 @@ export type PeerMessage =
   | { readonly type: 'complaint' }
   /** The sender awaits the receiver's decisions. See decision-requests.ts. */
   | { readonly type: 'decision-request' }
-  /** A step of the agreement on a group's downtime. It needs cluster version 8. */
+  /** A step of the agreement on a group's downtime. */
   | { readonly type: 'time'; readonly group: GroupId; readonly body: TimeMessage }
   /** Asks for a heartbeat reply. */
   | { readonly type: 'heartbeat-request'; readonly round: number }

@@ -37,10 +37,9 @@ import type { ClientLink } from '../requests/client-endpoint.ts';
 import { ClientEndpoint } from '../requests/client-endpoint.ts';
 import { KeyValueMachine } from '../state/key-value-machine.ts';
 import { RecordCache } from '../state/key-value/record-cache.ts';
-import { endOfStream, explainingLimits, refuseOutdated } from './outdated-clients.ts';
 import { nodeStatus } from './status.ts';
 import { describeUncredited } from './uncredited-warning.ts';
-import { NEWEST_VERSION, OLDEST_VERSION, versionOf } from '../layout/cluster-version.ts';
+import { NEWEST_VERSION, PREVIOUS_VERSION, versionOf } from '../layout/cluster-version.ts';
 
 /** A read-only view of a replica. */
 export interface GroupView {
@@ -160,13 +159,7 @@ export class NodeCore {
       scrub: ports.scrub,
     });
     this.#endpoint = new ClientEndpoint(
-      (body, responder, link) => {
-        if (link.dialect.knowsSplits) return this.#requests.dispatch(body, responder, link);
-        const layout = local.knownLayout;
-        const refused = refuseOutdated(link.dialect, body, layout);
-        if (refused === undefined) this.#requests.dispatch(body, explainingLimits(responder, body, layout), link);
-        else responder.reply(refused);
-      },
+      (body, responder, link) => this.#requests.dispatch(body, responder, link),
       () => this.#loop.schedule(),
       settings,
       { clock: ports.clock, requests: this.#measures.requests, metrics: this.#measures.metrics },
@@ -515,13 +508,12 @@ export class NodeCore {
         this.#claim.check(newer, self, () => this.#joiner.reclaimAddress());
         this.#peerCommits.retain(newer.nodes);
         this.#control.onLayout(former, newer, self);
-        this.#endOutdatedStreams(newer);
         observer?.onLayout(former, newer);
         local.persist([layoutRecord(newer), ...this.#recovery.onLayout(former, newer)], done);
         this.#followIfRemoved(groups);
       },
       // Peers of the previous release may link only once the raise is decided.
-      onRaise: () => onClusterVersion?.({ ...OLDEST_VERSION, peerProtocol: NEWEST_VERSION.peerProtocol }),
+      onRaise: () => onClusterVersion?.({ ...PREVIOUS_VERSION, peerProtocol: NEWEST_VERSION.peerProtocol }),
       onElected: (group, ballot, reason) => observer?.onElected(group, ballot, reason),
       onDuplicate: (evidence) => {
         // After a decided move, the peer is merely behind. The former process stops when it learns the layout.
@@ -539,13 +531,6 @@ export class NodeCore {
     this.#control.start(groups);
     groups.start();
     this.#followIfRemoved(groups);
-  }
-
-  #endOutdatedStreams(layout: Layout): void {
-    this.#endpoint.endStreamsWhere(({ dialect }) => {
-      const reason = dialect.whyUnfit(layout);
-      return reason === undefined ? undefined : endOfStream(reason);
-    });
   }
 
   /** A removed node has no peers. It follows the layout by join requests, and starts over if it is added again. */

@@ -4,9 +4,9 @@
  * State: the status report of the current turn. Invariants: no request is served or forwarded before it is authorized;
  * the report is built once per turn, however many requests ask for it, and again only if a scrub is added.
  */
-import type { GroupReply, GroupRequest, Layout, PeerTransport, ReplyBody, RequestBody } from '@kvorum/common';
+import type { GroupReply, GroupRequest, PeerTransport, ReplyBody, RequestBody } from '@kvorum/common';
 import type { NodeStatus } from '@kvorum/common/internal';
-import { extended, supports } from '@kvorum/common/internal';
+import { extended } from '@kvorum/common/internal';
 import type { AccessControl } from './access/access-control.ts';
 import { keepsPagesOwned, UNOWNED } from './access/owned-pages.ts';
 import { checkingPageOwners } from './access/page-reads.ts';
@@ -139,7 +139,7 @@ export class RequestDispatcher {
 
   #submit(groups: HostedGroups, request: GroupRequest, forward: boolean, waiter: Waiter, link: ClientLink): void {
     if (request.type !== 'read' || request.snapshot === undefined)
-      return groups.router.submit(this.#withSender(request, link, groups.layout), forward, waiter);
+      return groups.router.submit(this.#withSender(request, link), forward, waiter);
     const invalid = groups.router.check(request);
     if (invalid === undefined) groups.parts.snapshots.read(request, waiter, link);
     else waiter.reply(invalid);
@@ -200,15 +200,15 @@ export class RequestDispatcher {
   }
 
   /**
-   * Binds a request that uses a session to its sender. From cluster version 8 on, the log also holds the prefixes of a
-   * token whose commands name attachments.
+   * Binds a request that uses a session to its sender. The log also holds the prefixes of a token whose commands name
+   * attachments.
    */
-  #withSender(request: GroupRequest, { principal, credential }: ClientLink, layout: Layout): GroupRequest {
+  #withSender(request: GroupRequest, { principal, credential }: ClientLink): GroupRequest {
     if (principal === 0 || (request.type !== 'execute' && request.type !== 'open-session')) return request;
     const token = this.#handlers.access.tokenOf(credential);
     if (request.type !== 'execute' || token === undefined) return extended(request, { principal });
     const { name: author, prefixes } = token;
-    const needsPrefixes = prefixes.length > 0 && supports(layout, 'pageRights') && namesAttachments(request.commands);
+    const needsPrefixes = prefixes.length > 0 && namesAttachments(request.commands);
     return extended(request, needsPrefixes ? { principal, author, prefixes } : { principal, author });
   }
 }

@@ -44,7 +44,6 @@ import { Cuts } from './split/cuts.ts';
 import type { DowntimeCredit } from './ticks/downtime-credit.ts';
 import type { TickNeed } from './ticks/ticker.ts';
 import { TickSchedule } from './ticks/tick-schedule.ts';
-import { UpgradeDowntime } from './ticks/upgrade-downtime.ts';
 
 /** The usual reason for an unknown outcome. */
 const LEADER_CHANGED = 'the leader changed';
@@ -67,7 +66,6 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly #writeOf: OpenedLog<T>['writeOf'];
   readonly #state: GroupState;
   readonly #time: TickSchedule<T>;
-  readonly #upgradeDowntime: UpgradeDowntime<T>;
   readonly deferral: Deferral<T>;
   readonly #rounds: RedundantRounds;
   readonly #proposals: Proposals;
@@ -110,9 +108,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#log = log;
     this.#writeOf = writeOf;
     this.cuts = new Cuts(seat, this.#state, log);
-    this.#upgradeDowntime = new UpgradeDowntime(seat, log, this.#state);
-    const suspendedMs = (): number => seat.suspendedMs() + this.#upgradeDowntime.countedMs;
-    this.#time = new TickSchedule({ ...seat, suspendedMs }, this.#log, this.#state, this.cuts, stamp);
+    this.#time = new TickSchedule(seat, this.#log, this.#state, this.cuts, stamp);
     this.credit = this.#time.credit;
     this.#proposals = new Proposals(settings.limits, seat.limits, metrics, this.#arena, this.#time.expiryPacer);
     this.deferral = new Deferral(this.#log, this.#codec, () => this.#hasWaiters() || this.#time.hasImminentDeadline);
@@ -261,7 +257,6 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const effects = checkedStep(this.#log, this.#inputs, this.#state);
     this.#inputs = [];
     this.#time.onEffects(effects, nowMs);
-    this.#upgradeDowntime.onEffects(effects);
     this.#onProposalOutcomes(effects);
     for (const event of effects.events) this.#onEvent(event);
     this.#onReadOutcomes(effects);
@@ -388,7 +383,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
    * and refuses them. Those inputs might otherwise let it serve them without the credit.
    */
   #propose(nowMs: number): void {
-    const others = this.#log.hasQuorum || !this.#seat.countsDowntime() ? none : this.#inputs.splice(0);
+    const others = this.#log.hasQuorum || !this.#seat.countsDowntime ? none : this.#inputs.splice(0);
     if (this.#hasReadsToConfirm())
       this.#inputs.push({ type: 'read', ticket: this.#reads.closeBatch(this.#time.readHorizon(nowMs)) });
     this.#proposeEntries(nowMs);

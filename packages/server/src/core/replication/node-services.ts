@@ -26,8 +26,8 @@ export interface NodeServices extends GroupCounts {
   readonly readScheduler?: ReadScheduler;
   /** The header of the entries that are proposed now. Without headers, the group keeps no history. */
   readonly header: (downtime: Pick<EntryHeader, 'creditMs' | 'lostMs'>) => EntryHeader | undefined;
-  /** Whether that header can carry a credit, so that the group's TTLs count downtime. */
-  readonly countsDowntime: () => boolean;
+  /** Whether entries carry credits for downtime. Those of the metadata group, which has no TTLs, do not. */
+  readonly countsDowntime: boolean;
   /** The node's wall clock, which measures the downtime of a restart. */
   readonly wallMs: () => number;
   /** The total time for which the machine was suspended, which the monotonic clock does not count. */
@@ -70,7 +70,7 @@ export const noServices: NodeServices = {
   wake: () => undefined,
   budgetOf: () => undefined,
   header: () => undefined,
-  countsDowntime: () => false,
+  countsDowntime: false,
   wallMs: () => 0,
   suspendedMs: () => 0,
   parentClock: () => undefined,

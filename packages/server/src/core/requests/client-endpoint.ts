@@ -160,18 +160,6 @@ export class ClientEndpoint {
     }
   }
 
-  /** Ends the open streams of each connection for which `replyFor` returns a last reply. */
-  endStreamsWhere(replyFor: (link: ClientLink) => ReplyBody | undefined): void {
-    for (const link of this.#links) {
-      const body = replyFor(link);
-      if (body === undefined) continue;
-      for (const id of link.streams.keys()) {
-        this.#onStreamControl(link, { type: 'cancel', of: id });
-        this.#reply(link, { id, body });
-      }
-    }
-  }
-
   onClose(link: ClientLink): void {
     link.closed();
     this.#pacer.forget(link.account);

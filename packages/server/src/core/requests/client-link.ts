@@ -79,7 +79,6 @@ export class ClientLink {
     this.credential = (connection.isEncrypted === true ? connection.credential : undefined) ?? { type: 'anonymous' };
     this.principal = principalOf(this.credential);
     this.usage = connection.account ?? unlistedAccount([String(this.principal)]);
-    this.usage.isOutdated = !this.dialect.knowsSplits;
     this.reader = readerOfClient(this.usage.holder, connection.remote);
     this.#host = host;
     this.#connection = connection;

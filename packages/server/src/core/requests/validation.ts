@@ -1,7 +1,7 @@
 /**
- * Validates a request before it is routed: its sizes, the group of its keys, and whether the group's protocol and the
- * cluster version support it. Keys are judged under the splits by which the request was routed. Only the replica
- * compares those with its own, because a refusal here would hide the result of an earlier attempt.
+ * Validates a request before it is routed: its sizes, the group of its keys, and whether the group's protocol supports
+ * it. Keys are judged under the splits by which the request was routed. Only the replica compares those with its own,
+ * because a refusal here would hide the result of an earlier attempt.
  *
  * Stateless. Invariants: a batch is accepted or refused as a whole; valid basic commands and gets are checked
  * without decoding them, except those with a long named key.
@@ -35,7 +35,7 @@ import {
   tagProblem,
   unwrapped,
 } from '@kvorum/common';
-import { definitionOf, groupsOfSteps, layoutAfter, SINCE, splitsOf, supports } from '@kvorum/common/internal';
+import { definitionOf, groupsOfSteps, layoutAfter, splitsOf } from '@kvorum/common/internal';
 import { soleCommand } from '../messages/sole-command.ts';
 import { refusal, wrongGroup } from '../messages/replies.ts';
 import { isExemptFromSplits } from '../state/other-splits.ts';
@@ -106,7 +106,6 @@ export class RequestValidator {
     if (session === 0) return refusal('bad-request', 'session 0 is reserved');
     const offered = this.#host.protocols.get(layout.groups[group]?.protocol ?? '')?.traits.operations;
     for (const command = new CommandCursor(commands); command.next();) {
-      // Only basic commands fit, and none of those has to wait for the finalize.
       const isInGroup = groupOfKey(layout, command.bytes, command.keyStart, command.keyEnd) === group;
       if (isInGroup && command.fits(this.#host.settings.limits) && offered?.has(command.type) === true) continue;
       const decoded = command.decode();
@@ -147,7 +146,7 @@ export class RequestValidator {
   #checkOperation(operation: Command | Query, group: GroupId, layout: Layout): GroupReply | undefined {
     // A restore begins with a scan, and only the groups that can scan keep a marker.
     if (changesRestoreMarker(operation)) return this.#checkSupported(group, layout, 'scan');
-    const unavailable = this.#checkSupported(group, layout, operation.type) ?? refusalBeforeFinalize(layout, operation);
+    const unavailable = this.#checkSupported(group, layout, operation.type);
     if (unavailable !== undefined) return unavailable;
     const problem = operationProblem(operation, this.#host.settings.limits) ?? spanProblem(layout, operation);
     if (problem !== undefined) return refusal(problem.code, problem.message);
@@ -191,15 +190,6 @@ export class RequestValidator {
       `group ${group} runs ${name}, which does not offer this consistency level; ${instead}`,
     );
   }
-}
-
-/** Keeps a new operation from the log and from peers, which may run the previous release until the finalize. */
-function refusalBeforeFinalize(layout: Layout, operation: Command | Query): GroupReply | undefined {
-  const feature = 'run' in operation ? 'pageRuns' : definitionOf(operation.type).requiredFeature?.(operation);
-  if (feature === undefined || supports(layout, feature)) return undefined;
-  // A client uses a feature only after it has seen its version. So this node lags, and the client should retry.
-  const cause = `the request needs cluster version ${SINCE[feature]}, which this node has not seen yet`;
-  return refusal('unavailable', cause);
 }
 
 /** A client sends `atomic` whenever the keys happen to be in one group. */

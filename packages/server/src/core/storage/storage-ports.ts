@@ -162,9 +162,9 @@ export interface AppliedStateStorage {
   readonly commonShare?: number;
   /** Whether work is running that frees disk space when it ends. @internal */
   readonly isCompacting?: boolean;
-  /** With `outlastsRestart`, the storage may keep the added records until the install is finished or aborted. */
-  install(group: GroupId, options?: { readonly outlastsRestart: boolean }): StateInstall;
-  /** The installs that were begun with `outlastsRestart`, and have not ended. A group has at most one. @internal */
+  /** The storage may keep the added records across restarts, until the install is finished or aborted. */
+  install(group: GroupId): StateInstall;
+  /** The installs that have not ended. A group has at most one. @internal */
   unfinishedInstalls?(): ReadonlyMap<GroupId, StateInstall>;
   /** `done` is called once everything is on disk. Reads see the batch then, not before. */
   commit(mutations: readonly StateMutation[], done: () => void): void;

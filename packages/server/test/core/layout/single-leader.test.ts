@@ -8,7 +8,7 @@ import { markNodes, removeNodes } from '../../../src/core/layout/roster.ts';
 const nodes = [1, 2, 3, 4].map((id) => ({ id, address: { host: 'h', port: id }, instance: `i${id}` }));
 const layoutOf = (protocol?: string): Layout => ({
   ...computeLayout('c', nodes, { partitions: 2, replication: 3, protocol }),
-  clusterVersion: 7,
+  clusterVersion: 8,
 });
 const even = layoutOf();
 const single = { ...even, singleLeader: { preferred: 2 } };

@@ -37,9 +37,8 @@ describe('the plan', () => {
     expect(refusalOf(clusterOf(3, present), into(count))).toContain(remedy);
   });
 
-  it('refuses an old version, another protocol, a full disk and another change', () => {
+  it('refuses another protocol, a full disk and another change', () => {
     const layout = clusterOf(3, 2);
-    expect(refusalOf({ ...layout, clusterVersion: 7 }, into(4))).toContain('kvorum cluster finalize');
     const groups = layout.groups.map((group) => (group.id > 0 ? { ...group, protocol: 'raft' } : group));
     expect(refusalOf({ ...layout, groups }, into(4))).toContain('this cluster runs raft');
     expect(refusalOf(layout, into(4), 2)).toContain('the disk of n2 has no space');
@@ -157,10 +156,6 @@ describe('a recovery', () => {
     expect([formerCounts, groups.map(({ members }) => members)]).toEqual([[1, 3], Array(7).fill([3])]);
   });
 
-  it('raises the cluster version along with a logged split', () => {
-    expect(recovered({ ...clusterOf(3, 1), clusterVersion: 7 }, [0, 1], [1, 2]).clusterVersion).toBe(8);
-  });
-
   it('drops a split that the metadata group has not committed', () => {
     const { goal, formerCounts } = recovered(preparing, [1]);
     expect([formerCounts, goal?.partitions]).toEqual([undefined, undefined]);
@@ -181,17 +176,4 @@ describe('a single leader', () => {
     const split = after(changed(changed(formed, { type: 'leaders', singleLeader }), into(3)), 'commit');
     expect(decodeAll(encodeLayout(split), readLayout).singleLeader).toStrictEqual(singleLeader);
   });
-
-  it('reaches a client of 0.7 in the format of 0.7', () => {
-    const { layout } = dialectOf(16).downgradeReply({ type: 'layout', layout: formed });
-    expect(encodeLayout(layout)).toEqual(encodeLayout({ ...formed, singleLeader: {} }));
-    expect(encodeLayout(layout)[0]).toBe(6);
-  });
-});
-
-it('shows a client of 0.7 no split, and refuses it after the commit', () => {
-  const preparing = changed(clusterOf(3, 1), into(2));
-  const shown = (layout: Layout) => dialectOf(16).downgradeReply({ type: 'layout', layout });
-  expect(shown(preparing)).toEqual({ type: 'layout', layout: { ...preparing, goal: { rebalance: true } } });
-  expect(shown(after(preparing, 'commit'))).toMatchObject({ type: 'refused', code: 'unsupported-version' });
 });

@@ -189,7 +189,7 @@ describe('the bootstrap node', () => {
     rig.commitAll();
     const spare = { type: 'check-in', clusterId: rig.node.status().clusterId, volunteers: true } as const;
     const askAsOld = (body) => {
-      const link = rig.node.openClient(Object.assign(new FakeConnection(), { protocolVersion: 16 }));
+      const link = rig.node.openClient(Object.assign(new FakeConnection(), { protocolVersion: 17 }));
       rig.node.onClientFrame(link, encodeRequests([{ id: 1, body }]));
     };
     rig.ask({ ...spare, instance: 'd', address: at(4) });

@@ -58,7 +58,7 @@ class Node {
       for (const { group, log = {} } of this.replicas.values())
         Object.assign(log, { compactedIndex: dropsBelow?.(group) });
     };
-    const layout = () => ({ clusterVersion: 7, nodes: [{ id: 1 }], goal: this.isChanging ? {} : undefined });
+    const layout = () => ({ clusterVersion: 8, nodes: [{ id: 1 }], goal: this.isChanging ? {} : undefined });
     this.eraser = new Eraser(
       { logger, purgedFiles, nodeRecords },
       {

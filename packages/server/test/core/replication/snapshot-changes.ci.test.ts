@@ -82,8 +82,6 @@ class Transfer {
   #packets: PeerMessage[] = [];
   #incarnation = 1;
   #durableIndex = 0;
-  /** Whether the cluster version lets senders compare. */
-  readonly #compares: boolean;
   /** The size that every request names; 0 for none. */
   readonly #partBytes: number;
 
@@ -91,9 +89,7 @@ class Transfer {
     first: Changes,
     limits: { snapshotChunkBytes: number; flushBytesPerNode: number; retainedForSnapshotBytesMax?: number },
     partBytes = 0,
-    compares = true,
   ) {
-    this.#compares = compares;
     this.#partBytes = partBytes;
     this.#settings = settingsWith({ limits });
     this.received.commits.immediate = true;
@@ -123,7 +119,6 @@ class Transfer {
       incarnationOf: () => this.#incarnation,
       isAlive: () => true,
       seesLeader: () => true,
-      resumesTransfers: () => this.#compares,
       onInstalled: () => undefined,
     };
     const metrics = new MetricsRegistry();
@@ -188,32 +183,24 @@ it('a transfer installs the state of one position, whatever is flushed or interr
   let followed = 0;
   const events = fc.array(event, { maxLength: 80, size: 'max' });
   const sizes = fc.constantFrom(0, 0, 600, 1100);
-  const compares = fc.constantFrom(true, true, false);
-  const property = fc.property(
-    changes,
-    limits,
-    sizes,
-    compares,
-    events,
-    (first, limits, partBytes, compares, events) => {
-      const transfer = new Transfer(first, limits, partBytes, compares);
-      for (const each of [...events, ...Array<'deliver'>(1000).fill('deliver')]) {
-        if (transfer.installed !== undefined) break;
-        if (each === 'deliver') transfer.deliver();
-        else if (each === 'restart') transfer.restartSender();
-        else if (each === 'restart the receiver') transfer.restartReceiver();
-        else if (each === 'slow disk') transfer.stored.isSlow = true;
-        else if (each === 'miss a flush') transfer.flush([[0, false]], false);
-        else transfer.flush(each);
-      }
-      const { index = 0, proof, loaded } = transfer.installed ?? {};
-      const state = transfer.states[index] ?? [];
-      expect(proof).toBe(`proof of ${index}`);
-      expect(linesOf(transfer.received.dump(GROUP).filter((record) => !isInstalledRecord(record)))).toEqual(state);
-      expect(loaded).toEqual(state.filter((line) => line.startsWith(`${SIDE_RECORD},`)));
-      if (index > 3) followed += 1;
-    },
-  );
+  const property = fc.property(changes, limits, sizes, events, (first, limits, partBytes, events) => {
+    const transfer = new Transfer(first, limits, partBytes);
+    for (const each of [...events, ...Array<'deliver'>(1000).fill('deliver')]) {
+      if (transfer.installed !== undefined) break;
+      if (each === 'deliver') transfer.deliver();
+      else if (each === 'restart') transfer.restartSender();
+      else if (each === 'restart the receiver') transfer.restartReceiver();
+      else if (each === 'slow disk') transfer.stored.isSlow = true;
+      else if (each === 'miss a flush') transfer.flush([[0, false]], false);
+      else transfer.flush(each);
+    }
+    const { index = 0, proof, loaded } = transfer.installed ?? {};
+    const state = transfer.states[index] ?? [];
+    expect(proof).toBe(`proof of ${index}`);
+    expect(linesOf(transfer.received.dump(GROUP).filter((record) => !isInstalledRecord(record)))).toEqual(state);
+    expect(loaded).toEqual(state.filter((line) => line.startsWith(`${SIDE_RECORD},`)));
+    if (index > 3) followed += 1;
+  });
   fc.assert(property, { seed: 1, numRuns: runsOf(600) });
   expect(followed).toBeGreaterThan(runsOf(100));
 });

@@ -40,8 +40,6 @@ const scenario = fc.record({
   interruptions: fc.tuple(interruption, interruption),
   partsBetween: fc.integer({ min: 1, max: 4 }),
   reorders: fc.boolean(),
-  /** Whether the cluster version lets senders compare. */
-  compares: fc.boolean(),
 });
 type Scenario = typeof scenario extends fc.Arbitrary<infer T> ? T : never;
 
@@ -127,7 +125,6 @@ class Transfer {
       incarnationOf: () => this.#incarnation,
       isAlive: (node: NodeId) => node !== this.#dead,
       seesLeader: () => true,
-      resumesTransfers: () => given.compares,
       onInstalled: () => (this.isInstalled = true),
     };
     const ports = { clock: this.#clock, stateStorage: this.received };

@@ -39,7 +39,6 @@ class Side {
   others: NodeId[] = [2];
   seesLeader = false;
   /** Whether the cluster version lets senders compare. */
-  compares = true;
   /** Whom it asked to keep the log, from where on. */
   readonly retained: [NodeId, number][] = [];
   readonly metrics = new MetricsRegistry();
@@ -60,7 +59,6 @@ class Side {
       logState: () => undefined,
       isDelayed: () => false,
       seesLeader: () => this.seesLeader,
-      resumesTransfers: () => this.compares,
       onInstalled: () => (this.installed += 1),
     };
     const ports = { clock: this.clock, stateStorage: this.storage };
@@ -317,9 +315,8 @@ describe('a lost or repeated part', () => {
 
 describe('a transfer that is interrupted', () => {
   /** The first part has come, from node 3 if that is a member. */
-  function interrupted(others: NodeId[], compares = true): Pair {
+  function interrupted(others: NodeId[]): Pair {
     const pair = new Pair();
-    pair.receiver.compares = compares;
     pair.receiver.others = others;
     pair.receiver.receiving.fetch(GROUP, 2, 10);
     pair.exchange((message) => message.type === 'snapshot-request' && message.part > 0);
@@ -503,17 +500,6 @@ describe('a transfer that is interrupted', () => {
     expect([pair.receiver.installed, pair.received]).toEqual([1, stateOf(pair.sender)]);
   });
 
-  it('starts over at a member that has another log position, before cluster version 8', () => {
-    const pair = interrupted([2, 3], false);
-    pair.sender.durableIndex += 1;
-    pair.sender.storage.write(GROUP, [{ key: b('k0'), value: undefined }]);
-    pair.receiver.suspects = [3];
-    pair.receiver.rounds(2);
-    pair.exchange();
-    expect(pair.received).toEqual(stateOf(pair.sender));
-    expect(pair.receiver.storage.aborted).toBe(1);
-  });
-
   it('resumes instead of restarting when the leader changes', () => {
     const pair = interrupted([2, 3]);
     expect(pair.receiver.receiving.fetch(GROUP, 3, 20)).toBe(false);
@@ -529,9 +515,8 @@ describe('a transfer that is interrupted', () => {
     expect(receiver.receiving.fetch(GROUP + 1, 4, 10)).toBe(true);
   });
 
-  it.each([true, false])('ends, keeping the old state, if no more parts arrive (compares: %s)', (compares) => {
-    if (!compares) expectMark('snapshot-given-up');
-    const pair = interrupted([2], compares);
+  it('ends, keeping the old state, if no more parts arrive', () => {
+    const pair = interrupted([2]);
     pair.receiver.rounds(2 * 51);
     expect(pair.receiver.receiving.isFetching).toBe(false);
     expect(pair.received).toEqual(old);

@@ -82,7 +82,6 @@ function copy({
     othersOf: () => [2],
     incarnationOf: () => 1,
     isAlive: () => true,
-    resumesTransfers: () => true,
     onInstalled: () => (tookMs = clock.monotonicMs() - startMs),
   };
   const metrics = new MetricsRegistry();

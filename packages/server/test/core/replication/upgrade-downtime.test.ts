@@ -1,4 +1,4 @@
-/** The downtime of a lone node before its finalize, on a manual clock. */
+/** The downtime of a lone node whose log has no time stamp, as before cluster version 8, on a manual clock. */
 import type { GroupRequest } from '@kvorum/common';
 import { encodeCommands } from '@kvorum/common';
 import { expect, it } from 'vitest';
@@ -6,17 +6,14 @@ import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { GROUP, putWith, ttl } from '@kvorum/test-support/core/rig';
 import { toGroup } from '@kvorum/test-support/core/secured-cluster';
 import { b } from '@kvorum/test-support/core/values';
-import { recordsOfMember } from '../../../src/core/index.ts';
+import { splitStamp } from '../../../src/core/storage/time-stamp.ts';
 
 const HOUR_MS = 3_600_000;
 
-/** A node of cluster version 7 that has restarted two hours after it wrote the key `earlier`. */
+/** A node that has restarted without a stamp, two hours after it wrote the key `earlier`. */
 function restartedNode() {
-  const cluster = new MemoryCluster({ clusterSize: 1, replication: 1, partitions: 1 });
-  const layout = { ...MemoryCluster.form(1, { partitions: 1 }).layout, clusterVersion: 7 };
+  const cluster = MemoryCluster.form(1, { partitions: 1 });
   const server = cluster.server(1);
-  for (const node of layout.nodes) server.nodeRecords.write(recordsOfMember(layout, node), () => undefined);
-  server.nodeRecords.commits.finishAll();
 
   const ask = (request: GroupRequest) => cluster.ask(1, toGroup(request));
   const write = (key: string): void => {
@@ -29,35 +26,35 @@ function restartedNode() {
     const reply = ask({ type: 'read', group: GROUP, query: { type: 'ttl', key: b(key) } });
     return Math.round(((reply?.type === 'ttl' && reply.found?.expiresInMs) || 0) / HOUR_MS);
   };
-  const finalize = () => cluster.until(() => cluster.ask(1, { type: 'finalize' })?.type === 'layout');
-  const start = (): void => {
+  const dropStamp = (): void => {
+    const { hardState } = splitStamp(server.logStorage.readLog(GROUP).hardState);
+    server.logStorage.commit([{ group: GROUP, hardState }], () => undefined);
+    server.logStorage.commits.finishAll();
+  };
+  const restart = (whileDown?: () => void): void => {
+    cluster.kill(1);
+    whileDown?.();
     cluster.start(1);
     cluster.until(() => server.node.healthy);
   };
-  const restart = (downMs: number): void => {
-    cluster.kill(1);
-    server.wallAheadMs += downMs;
-    start();
-  };
-  start();
   write('earlier');
-  restart(2 * HOUR_MS);
-  return { cluster, write, hoursLeft, finalize, restart };
+  restart(() => {
+    dropStamp();
+    server.wallAheadMs += 2 * HOUR_MS;
+  });
+  return { write, hoursLeft, restart };
 }
 
-it('counts at the finalize, also after ticks, and only once', () => {
-  const { cluster, hoursLeft, finalize, restart } = restartedNode();
-  cluster.run(11_000);
-  expect(hoursLeft('earlier')).toBe(10);
-  finalize();
+it('counts, and only once', () => {
+  const { hoursLeft, restart } = restartedNode();
   expect(hoursLeft('earlier')).toBe(8);
-  restart(0);
+  restart();
   expect(hoursLeft('earlier')).toBe(8);
 });
 
 it('does not shorten a TTL that was set after it', () => {
-  const { write, hoursLeft, finalize } = restartedNode();
+  const { write, hoursLeft, restart } = restartedNode();
   write('later');
-  finalize();
-  expect(hoursLeft('later')).toBe(10);
+  restart();
+  expect(['earlier', 'later'].map(hoursLeft)).toEqual([8, 10]);
 });

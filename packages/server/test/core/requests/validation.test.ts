@@ -79,30 +79,6 @@ it.each([
 });
 
 it.each([
-  { type: 'past-deadline', ttlMs: 1000, deadlineMs: 5 },
-  { type: 'unix-deadline', ttlMs: 1000, unixMs: 5 },
-])('a $type needs cluster version 8 in every kind of transaction', (expiry) => {
-  const steps = { key, checks: [], operations: [{ type: 'put', key, value: key, expiry }] };
-  const transactions = [
-    { type: 'atomic', ...steps },
-    { type: 'distributed', ...steps },
-  ];
-  for (const command of [...transactions, ...transactions.map(once)]) {
-    const request = { ...execute(command), commands: encodeCommands([{ sequence: 0, command }]) };
-    expect(check(request, { ...current, clusterVersion: 7 })).toMatchObject({ code: 'unavailable' });
-    expect(check(request)).toBeTypeOf('string');
-  }
-});
-
-it.each([grant, { type: 'lease-list', after: 0 }])('the namespace of $type needs cluster version 8', (command) => {
-  const checkAt = (clusterVersion: number, prefix: string) =>
-    check(execute({ ...command, key: b(prefix) }), { ...current, clusterVersion });
-  expect(checkAt(7, 'shop/')).toMatchObject({ code: 'unavailable' });
-  expect(checkAt(8, 'shop/')).toBeUndefined();
-  expect(checkAt(8, 'x'.repeat(1025))).toMatchObject({ code: 'too-large' });
-});
-
-it.each([
   ['two\nlines', 'bad-request'],
   ['é'.repeat(129), 'too-large'],
 ])('refuses a label that is not one short line: %#', (label, code) => {

@@ -6,7 +6,7 @@
  */
 import type { GroupId, GroupLayout, Layout } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
-import { countsOf, lineageOf, supports } from '@kvorum/common/internal';
+import { countsOf, lineageOf } from '@kvorum/common/internal';
 import type { ApplyHold } from '../../cluster/membership/apply-hold.ts';
 import type { LeaderBalancer } from '../../cluster/membership/leader-balancer.ts';
 import type { LearnerGroups } from '../../cluster/membership/learner-groups.ts';
@@ -96,7 +96,7 @@ export class ReplicaFactory {
         isPreparingSplit: () => this.#host.shadows.slowsFlushesOf(group),
         maySkipTo: (splits) => this.#host.set.heirs.maySkipTo(group, splits),
         header: (downtime) => this.#headerOf(replica, downtime),
-        countsDowntime: () => supports(this.#host.layout(), 'downtimeCredits'),
+        countsDowntime: true,
         wallMs: () => clock.wallMs(),
         suspendedMs: () => clock.suspendedMs?.() ?? 0,
         // A node that joins a group, or has lost its data, may do so when the two log times have long drifted apart.
@@ -150,7 +150,7 @@ export class ReplicaFactory {
       shares: this.#countOf(group),
       spareBytes: this.#host.diskGuard.spareForHistory(group),
       clusterVersion: clusterVersionOf(layout),
-      term: supports(layout, 'downtimeCredits') ? number : undefined,
+      term: number,
       creditMs,
       lostMs,
       keptReplyBytesMax,

@@ -89,12 +89,12 @@ export class DowntimeCredit<T extends LogTypes> {
 
   /** Whether a leader has applied every credit that a read depends on. It may be asked between steps. */
   get isCredited(): boolean {
-    return !this.#seat.countsDowntime() || (this.#phase.type === 'serving' && !this.#clock.wasSuspended);
+    return !this.#seat.countsDowntime || (this.#phase.type === 'serving' && !this.#clock.wasSuspended);
   }
 
   /** Whether the applied state may lack a credit, so that it may show keys that expired during the downtime. */
   get mayLackCredit(): boolean {
-    return this.#seat.countsDowntime() && (this.#isUnsure || this.#clock.wasSuspended);
+    return this.#seat.countsDowntime && (this.#isUnsure || this.#clock.wasSuspended);
   }
 
   /** When this replica's latest downtime ended, by the wall clock. It may be asked between steps. */
@@ -118,13 +118,13 @@ export class DowntimeCredit<T extends LogTypes> {
 
   /** Whether a request may have to be repeated in the next heartbeat round. */
   get countsRounds(): boolean {
-    return this.isPolling || (this.#needsLeaderTime && this.#seat.countsDowntime());
+    return this.isPolling || (this.#needsLeaderTime && this.#seat.countsDowntime);
   }
 
   /** Whether a leader with deadlines must propose an entry now: for its credit, or so that all members get a stamp. */
   needsEntry(nowMs: number): boolean {
     if (this.#awaitsEntry()) return true;
-    return this.#seat.countsDowntime() && (!this.#hasStamp || this.#clock.hasStepped(nowMs));
+    return this.#seat.countsDowntime && (!this.#hasStamp || this.#clock.hasStepped(nowMs));
   }
 
   #awaitsEntry(): boolean {
@@ -133,7 +133,7 @@ export class DowntimeCredit<T extends LogTypes> {
 
   /** The present log time, as far as it rests on no wall clock of this member; otherwise 0. */
   knownMs(nowMs: number): number {
-    if (this.#isUnsure || !this.#seat.countsDowntime()) return 0;
+    if (this.#isUnsure || !this.#seat.countsDowntime) return 0;
     return this.#phase.type === 'following' ? this.#clock.estimateMs(nowMs) : this.#measuredMs(nowMs) + this.creditMs;
   }
 
@@ -141,9 +141,9 @@ export class DowntimeCredit<T extends LogTypes> {
     return this.#clock.reading(this.#seat.clock.monotonicMs());
   }
 
-  /** Returns the stamp for a write of the log; undefined if the cluster's version stores none. */
+  /** Returns the stamp for a write of the log; undefined if the group counts no downtime. */
   takeStamp(nowMs: number): TimeStamp | undefined {
-    if (!this.#seat.countsDowntime()) return undefined;
+    if (!this.#seat.countsDowntime) return undefined;
     this.#hasStamp = true;
     return this.#clock.stamp(nowMs);
   }
@@ -213,7 +213,7 @@ export class DowntimeCredit<T extends LogTypes> {
   #becomeUnsure(nowMs: number): void {
     this.#isUnsure = true;
     this.#doubtLeader();
-    if (this.#phase.type !== 'following' && this.#seat.countsDowntime()) this.#poll(nowMs);
+    if (this.#phase.type !== 'following' && this.#seat.countsDowntime) this.#poll(nowMs);
   }
 
   #doubtLeader(): void {
@@ -243,7 +243,7 @@ export class DowntimeCredit<T extends LogTypes> {
   /** Rule 2. */
   #onElected(nowMs: number): void {
     this.creditMs = 0;
-    if (!this.#seat.countsDowntime()) return this.#serve();
+    if (!this.#seat.countsDowntime) return this.#serve();
     const isAhead = this.#clock.estimateMs(nowMs) - this.#measuredMs(nowMs) >= TOLERANCE_MS;
     if (this.#isUnsure || isAhead) this.#poll(nowMs);
     else this.#serve();
@@ -333,7 +333,7 @@ export class DowntimeCredit<T extends LogTypes> {
   /** Rule 5. */
   #catchUp(nowMs: number): void {
     if (!this.#needsLeaderTime) return;
-    if (!this.#seat.countsDowntime()) return this.#becomeSure();
+    if (!this.#seat.countsDowntime) return this.#becomeSure();
     const told = this.#leaderTime;
     if (told === undefined) {
       if (this.#leader !== 0 && this.#leader !== this.#seat.self)

@@ -76,7 +76,22 @@ export class MemberClock<T extends LogTypes> {
     const nowMs = seat.clock.monotonicMs();
     this.#offsetMs = stampedMs - nowMs;
     this.onStateLoaded(nowMs);
+    if (stamp === undefined) this.#offsetMs += this.#unstampedDowntimeMs();
     this.doubt(log.term.number);
+  }
+
+  /**
+   * Logs from before cluster version 8 have no stamp. The only member of a group can still measure its downtime,
+   * because its own wall clock wrote the header of its last entry.
+   */
+  #unstampedDowntimeMs(): number {
+    const { self, members, configuration = 0 } = this.#seat;
+    // Another node may have written the entries before a recovery or a stop-sign.
+    const isCurrent = (this.#log.reconfiguration?.configuration.number ?? 0) === configuration;
+    if (!isCurrent || members.some((member) => member !== self)) return 0;
+    const last = entriesAfter(this.#log, 0).findLast(({ kind, payload }) => kind !== 'command' || !isBlank(payload));
+    const header = last?.kind === 'command' ? decodeBatch(last.payload).header : undefined;
+    return header === undefined ? 0 : Math.max(0, this.resumedWallMs - header.wallMs);
   }
 
   /** The log time of the last entry in the log, whether or not it is decided. */
@@ -186,7 +201,7 @@ export class MemberClock<T extends LogTypes> {
   #onReceived(entries: readonly Entry[], nowMs: number): void {
     const last = entries.findLast(tellsTime);
     if (last === undefined) return this.#raiseToEnd(nowMs);
-    if (!this.#seat.countsDowntime()) return this.set(this.#endMs, nowMs);
+    if (!this.#seat.countsDowntime) return this.set(this.#endMs, nowMs);
     const { number } = this.#log.term;
     // Within a term, time is lost only after an outage. So most entries need not be decoded.
     const isPlain = number === this.#seenTerm && !entries.some(tellsOutage);

@@ -6,7 +6,7 @@
  * The records are stored under a new _generation_, and one record switches generations once the last part is on disk.
  * Until then they outlast failed senders, time without a sender (suspended-fetches.ts) and restarts. The next sender
  * goes on after the last key if its state has the same log position, and otherwise first sends what differs
- * (comparison.ts). Before cluster version 8 a sender cannot compare, so the transfer starts over instead.
+ * (comparison.ts).
  *
  * The receiver has one write in progress, and the parts that arrive meanwhile share the next. Each side keeps the parts
  * in flight within a quarter of `peerBacklogBytesMax`, unless single chunks exceed that.
@@ -42,8 +42,6 @@ export interface ReceiverHost extends SenderHost {
   incarnationOf(node: NodeId): number;
   isAlive(node: NodeId): boolean;
   seesLeader(group: GroupId): boolean;
-  /** Whether the cluster version lets senders compare, and lets an unfinished install outlast a restart. */
-  resumesTransfers(): boolean;
   /** Called once the fetched state has replaced the group's stored state. */
   onInstalled(group: GroupId): void;
 }
@@ -198,13 +196,13 @@ export class SnapshotReceiver {
   }
 
   #nothingReceived(group: GroupId): ReceivedState {
-    const install = this.#ports.stateStorage.install(group, { outlastsRestart: this.#host.resumesTransfers() });
+    const install = this.#ports.stateStorage.install(group);
     return new ReceivedState(group, install, { isEmpty: true });
   }
 
   /** Whether the fetch has records with which a sender could compare its own. */
   #canCompare({ received }: Fetch): boolean {
-    return !received.isEmpty && received.install.snapshot !== undefined && this.#host.resumesTransfers();
+    return !received.isEmpty && received.install.snapshot !== undefined;
   }
 
   /** Chooses a live member that has not failed, preferably not the leader. Undefined if none is left. */

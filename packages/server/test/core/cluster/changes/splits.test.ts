@@ -84,26 +84,3 @@ it('commits only after the end of a restore that has begun during the preparatio
   expect(cluster.layout.groups).toHaveLength(5);
   expectKeys(cluster, 3);
 });
-
-it('serves a client of 0.7 until the commit, and then ends its requests and its watches', () => {
-  const cluster = MemoryCluster.form(3, { partitions: 1 });
-  const { node } = cluster.server(1);
-  const connection = Object.assign(new FakeConnection(), { protocolVersion: 16 });
-  const link = node.openClient(connection);
-  const lastReplyTo = (id: number) =>
-    connection.sent.flatMap(decodeReplies).findLast((reply) => reply.id === id && reply.more !== true)?.body;
-  const send = (id: number, body: RequestBody, credit?: number): void =>
-    node.onClientFrame(link, encodeRequests([{ id, body, credit }]));
-
-  send(1, { type: 'watch', target: { type: 'key', key: KEY }, groups: [{ group: 1, from: undefined }] }, 2 ** 16);
-  cluster.request(1, INTO_FOUR);
-  send(2, { type: 'layout' });
-  cluster.settle();
-  send(3, { type: 'group', forward: true, request: { type: 'read', group: 1, query: { type: 'get', key: KEY } } });
-  cluster.until(() => lastReplyTo(3) !== undefined);
-
-  expect(lastReplyTo(2)).toHaveProperty('layout.goal', { rebalance: true });
-  const message = expect.stringContaining('upgrade the client');
-  expect(lastReplyTo(1)).toMatchObject({ code: 'unsupported', message });
-  expect(lastReplyTo(3)).toMatchObject({ code: 'unsupported-version', message });
-});

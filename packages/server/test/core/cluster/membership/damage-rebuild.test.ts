@@ -143,9 +143,9 @@ it('a damaged node does not rebuild until the disk has space for a second copy',
   expectRebuild();
 });
 
-it('no node rebuilds before the finalize, with damaged records, or twice in a day', () => {
+it('no node rebuilds before the raise, with damaged records, or twice in a day', () => {
   const { layout } = MemoryCluster.form(3).server(1).node;
-  const obstacle = (status: object, clusterVersion = 7) => {
+  const obstacle = (status: object, clusterVersion = 8) => {
     const member = { self: 1, protocols, layout: () => ({ ...layout, clusterVersion }), isAlive: () => true };
     return rebuildObstacle(member, scrubStatusOf(status), 24 * 3_600_000);
   };

@@ -1,4 +1,4 @@
-/** The raise of old data to cluster version 7, with whole nodes on a manual clock. */
+/** The raise of old data to cluster version 8, with whole nodes on a manual clock. */
 import type { GroupRequest, Layout } from '@kvorum/common';
 import { computeLayout, encodeCommands, METADATA_GROUP } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
@@ -73,7 +73,7 @@ describe('a node without a majority', () => {
   it('names both releases and both remedies, once in its log and in every refusal', () => {
     const cluster = waitingCluster();
     const reason =
-      /release 0\.3.*release 0\.9.*majority of n1, n2, n3, not counting.*salvage.*run 0\.7 on every node and finalize/;
+      /release 0\.3.*release 0\.9.*majority of n1, n2, n3, not counting.*salvage.*run 0\.8 on every node and finalize/;
     expect(cluster.server(1).logger.lines.filter((line) => reason.test(line))).toHaveLength(1);
     for (const request of [toGroup(READ), { type: 'layout' }, { type: 'finalize' }] as const)
       expect(cluster.ask(1, request)).toMatchObject({ code: 'unavailable', message: expect.stringMatching(reason) });
@@ -88,12 +88,12 @@ describe('a node without a majority', () => {
   });
 });
 
-it.each([undefined, 2, 6])('raises cluster version %s to exactly 7, and leaves 9 to the finalize', (clusterVersion) => {
+it.each([undefined, 2, 7])('raises cluster version %s to exactly 8, and leaves 9 to the finalize', (clusterVersion) => {
   const cluster = new OldCluster(3, clusterVersion === undefined ? {} : { clusterVersion });
   cluster.serve(1, 2, 3);
   cluster.run(1000);
-  expect(cluster.layout).toEqual({ ...cluster.oldLayout, epoch: cluster.oldLayout.epoch + 1, clusterVersion: 7 });
-  expect(cluster.versions.get(1)).toEqual({ number: 7, peerProtocol: 15, dataFormat: 10 });
+  expect(cluster.layout).toEqual({ ...cluster.oldLayout, epoch: cluster.oldLayout.epoch + 1, clusterVersion: 8 });
+  expect(cluster.versions.get(1)).toEqual({ number: 8, peerProtocol: 16, dataFormat: 11 });
   cluster.writeAndRead(1);
   cluster.until(() => cluster.ask(1, { type: 'finalize' })?.type === 'layout');
   expect(cluster.layout.clusterVersion).toBe(9);
@@ -105,7 +105,7 @@ it.each([1, 2, 3])('raises without n%i, which follows when it returns', (missing
   cluster.serve(...present);
   cluster.writeAndRead(present[0] as number);
   cluster.serve(missing);
-  expect(cluster.storedVersion(missing)).toBe(7);
+  expect(cluster.storedVersion(missing)).toBe(8);
 });
 
 it.each([
@@ -142,7 +142,7 @@ it('tells a spare that came during the wait, which can then be added', () => {
   const spare = cluster.startSpare(4);
   expect(spare.node.knownLayout).toBeUndefined();
   cluster.serve(1, 2, 3);
-  cluster.until(() => spare.node.knownLayout?.clusterVersion === 7);
+  cluster.until(() => spare.node.knownLayout?.clusterVersion === 8);
   cluster.change(1, { type: 'add', addresses: [at(4)] });
   expect(cluster.ids).toEqual([1, 2, 3, 4]);
 });
@@ -153,7 +153,7 @@ it('lets a node that was down and has been replaced learn that, without opening 
   cluster.serve(1, 2, 4);
   const replaced = cluster.start(3);
   cluster.until(() => replaced.node.status()['state'] === 'removed');
-  expect([cluster.storedVersion(3), replaced.logStorage.commitCount]).toEqual([7, 0]);
+  expect([cluster.storedVersion(3), replaced.logStorage.commitCount]).toEqual([8, 0]);
 });
 
 it('keeps its layout when an old one turns up later', () => {
@@ -187,12 +187,12 @@ describe.each([[[1]], [[2]], [[1, 2]]])('a crash of %j', (victims) => {
     for (let cluster = new OldCluster(3); crashAt(cluster, step); cluster = new OldCluster(3)) {
       for (const port of victims) {
         const { logStorage } = cluster.server(port);
-        if (logStorage.readLog(METADATA_GROUP) !== undefined) expect(cluster.versions.get(port)?.dataFormat).toBe(10);
-        if (logStorage.readLog(GROUP) !== undefined) expect(cluster.storedVersion(port)).toBe(7);
+        if (logStorage.readLog(METADATA_GROUP) !== undefined) expect(cluster.versions.get(port)?.dataFormat).toBe(11);
+        if (logStorage.readLog(GROUP) !== undefined) expect(cluster.storedVersion(port)).toBe(8);
       }
       cluster.serve(1, 2);
       cluster.writeAndRead(1);
-      expect([cluster.storedVersion(1), cluster.storedVersion(2)]).toEqual([7, 7]);
+      expect([cluster.storedVersion(1), cluster.storedVersion(2)]).toEqual([8, 8]);
       step += 1;
     }
     expect(step).toBeGreaterThan(4);

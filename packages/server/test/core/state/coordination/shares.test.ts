@@ -145,9 +145,8 @@ describe('leases', () => {
   });
 
   it('are refused with the limits of the cluster', () => {
-    const textOf = (clusterVersion: number) => failureText('limit-exceeded', { clusterVersion, groups: [{}, {}] });
-    expect(textOf(8)).toMatch(/most 240000 leases .* 805306368 bytes .* 12000 keys/);
-    expect(textOf(7)).toMatch(/most 20000 leases .* 67108864 bytes .* 1000 keys/);
+    const text = failureText('limit-exceeded', { groups: [{}, {}] });
+    expect(text).toMatch(/most 240000 leases .* 805306368 bytes .* 12000 keys/);
   });
 });
 

@@ -1,6 +1,5 @@
 /** The callbacks and values that most parts after layer 1 need in their host interface. */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
-import { supports } from '@kvorum/common/internal';
 import type { PeerMessage } from '../../../messages/peer-protocol.ts';
 import type { MembershipParts } from './wire-membership.ts';
 import type { Wiring } from './wiring.ts';
@@ -34,7 +33,6 @@ export function sharedHostOf({ ports, options, loop, upcalls }: Wiring, membersh
     incarnationOf: (node: NodeId) => heartbeats.incarnationOf(node),
     isAlive: (node: NodeId) => !heartbeats.suspects.has(node),
     seesLeader: (group: GroupId) => (replicas.get(group)?.leader ?? 0) !== 0,
-    resumesTransfers: () => supports(layouts.current, 'resumedTransfers'),
     servesWell,
     trailsLeader,
     isAvailable: (node: NodeId) => liveness.isAvailable(node),
