@@ -15,6 +15,8 @@ import type { Schedule } from './retention.ts';
 export interface BackupSettings extends Schedule {
   /** Present for --no-tokens. */
   readonly tokens?: false;
+  /** Present for --no-settings. */
+  readonly settings?: false;
   readonly snapshot?: boolean;
   /** The public keys to encrypt for, if any. */
   readonly recipients: readonly string[];
@@ -39,7 +41,7 @@ export class BackupRun {
   /** Yields the plain backup. */
   async *read({ showsWaits = true } = {}): AsyncGenerator<Uint8Array, void, undefined> {
     const { client, output, timeoutMs, signal, onProgress } = this.#context;
-    const { tokens, snapshot } = this.#settings;
+    const { tokens, settings, snapshot } = this.#settings;
     const summary: SummaryOptions = {
       [ON_SUMMARY]: (reported) => {
         this.#summary = reported;
@@ -50,6 +52,7 @@ export class BackupRun {
       timeoutMs,
       signal,
       tokens,
+      settings,
       snapshot,
       onProgress: (keys) => {
         this.#keys = keys;
@@ -102,7 +105,8 @@ export class BackupRun {
       pruned,
       warning: isJsonOnly ? warning : undefined,
     };
-    const isIncomplete = this.#summary?.isDuringRestore === true || this.#summary?.warning !== undefined;
+    const lacksTokens = this.#tokens?.status === 'omitted' && this.#tokens.reason !== 'not-requested';
+    const isIncomplete = lacksTokens || this.#summary?.isDuringRestore === true || this.#summary?.warning !== undefined;
     const other = isIncomplete ? 'the backup is incomplete' : undefined;
     return {
       ...outcomeOf(this.#context, json, `${contents} ${place}${pruning}`, { other }),

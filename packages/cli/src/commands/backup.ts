@@ -54,6 +54,7 @@ const backup = defineCommand({
     { name: '--snapshot', summary: 'fail also on a cluster that has no snapshots' },
     { name: '--allow-per-partition', summary: 'if the snapshot fails, save the partitions one by one, and warn' },
     { name: '--no-tokens', summary: 'leave out the tokens and revocations' },
+    { name: '--no-settings', summary: 'leave out the settings of the history and of keyspace events' },
     instanceRoleFlag,
   ],
   example: 'backup friday.kvorum',
@@ -61,8 +62,8 @@ const backup = defineCommand({
     'The backup is a snapshot: one instant of the whole cluster, with every write acknowledged before it began. Writers pause briefly.',
     'If no snapshot can be taken, it fails. Only a cluster without snapshots, as under a protocol of the lab, is saved partition by partition.',
     '--timeout is the wait for one answer: the backup outlasts a lost connection or node, and says what it waits for.',
-    'FILE appears when the backup has ended, and only its owner can read it. Exit status 3 if the cluster has an unfinished restore.',
-    'An admin’s backup of a secured cluster also holds the hashes of the tokens, and the revocations.',
+    'FILE appears when the backup has ended, and only its owner can read it.',
+    'Only an admin can save the settings, the hashes of the tokens and the revocations. Exit status 3 if the stored backup lacks any.',
     '',
     'With "-" as FILE the backup goes to standard output:',
     '  kvorum client backup - | gzip > friday.kvorum.gz',
@@ -102,6 +103,7 @@ function parseBackup({ flags, flagValues }: Given, word: Word): BackupCommand {
     recipientValues: flagValues.get('--recipient')?.map(fileNameOf),
     ...(every && { mode: 'foreground' }),
     ...(flags.has('--no-tokens') && { tokens: false }),
+    ...(flags.has('--no-settings') && { settings: false }),
   };
 }
 

@@ -51,6 +51,8 @@ export interface BackupTokenOptions extends BackupOptions {
    * Whether to include the tokens and revocations, which needs the role `admin` or a node certificate. Default: true.
    */
   readonly tokens?: boolean | undefined;
+  /** Whether to include the settings of the history and keyspace events, which needs the role `admin`. Default: true. */
+  readonly settings?: boolean | undefined;
   /**
    * Called once, near the end, with what was done about tokens, unless neither the cluster nor the backup has any.
    * Default: if tokens were left out although `tokens` was not `false`, `backup` emits a process warning, and `restore`
@@ -77,8 +79,6 @@ export interface RestoreOptions extends BackupTokenOptions {
   readonly ttlsFromBackup?: boolean | undefined;
   /** Whether to restore the quotas, which needs the role `admin`. Default: true. */
   readonly quotas?: boolean | undefined;
-  /** Whether to restore the settings of the history and keyspace events, which only an admin can. Default: true. */
-  readonly settings?: boolean | undefined;
 }
 
 /** Options of `backup`. */

@@ -57,7 +57,7 @@ const NAMES: Readonly<Record<Setting, string>> = {
   keyspaceEvents: 'notify-keyspace-events',
 };
 
-/** Returns the defaults unless the sender is an admin. The history's settings are those of the first partition. */
+/** Rejects unless the sender is an admin. The history's settings are those of the first partition. */
 export async function readClusterSettings(
   context: ClientContext,
   layout: Layout,
@@ -65,8 +65,7 @@ export async function readClusterSettings(
 ): Promise<SavedSettings> {
   if (!hasLog(layout)) return DEFAULT_SETTINGS;
   const readPolicy = () => changePolicy(context, addressOf(context.core.layout ?? layout, FIRST_GROUP), {}, options);
-  const history = await repeatAfterSplit(readPolicy).catch(unlessAdmin);
-  if (history === undefined) return DEFAULT_SETTINGS;
+  const history = await repeatAfterSplit(readPolicy);
   const events = await readEvents(context, options);
   return { history, keyspaceEvents: eventFlagsIn(events?.value) };
 }
@@ -97,7 +96,7 @@ export async function restoreClusterSettings(
       omissions: [],
     };
   } catch (error) {
-    unlessAdmin(error);
+    if (!(error instanceof KvorumError) || error.code !== 'forbidden') throw error;
     const cause = 'only an admin can restore settings';
     const text =
       notRestored(saved, wanted, cause) ?? `an earlier restore's ${namesOf(stale).join(', ')} stays: ${cause}`;
@@ -198,12 +197,6 @@ async function changePolicy(
   const result = resultIn((await context.submit(command, options, undefined, address)).reply);
   if (result.type !== 'history-policy') throw unexpected(result);
   return result;
-}
-
-/** Swallows the refusal of a sender who is no admin. */
-function unlessAdmin(error: unknown): undefined {
-  if (error instanceof KvorumError && error.code === 'forbidden') return undefined;
-  throw error;
 }
 
 function textOf({ history, keyspaceEvents }: SavedSettings, setting: Setting): string {

@@ -9,6 +9,8 @@ import type { SavedSettings } from '../core/backup-settings.ts';
 import { settingsBlocks } from '../core/backup-settings.ts';
 import { encodeBlock } from './backup-file.ts';
 
+const NOT_ADMIN = "only an admin can back them up; use an admin's token, or --no-settings (settings: false)";
+
 /** Begins the read at once. The generator yields the blocks, or returns a warning if the settings cannot be read. */
 export function beginSettingsSection(
   read: () => Promise<SavedSettings>,
@@ -23,7 +25,8 @@ export function beginSettingsSection(
       return undefined;
     } catch (error) {
       if (!(error instanceof KvorumError) || error.code === 'cancelled' || error.code === 'closed') throw error;
-      return `the backup has all keys, but not the settings of the history and of keyspace events: ${error.detail}`;
+      const cause = error.code === 'forbidden' ? NOT_ADMIN : error.detail;
+      return `the backup has all keys, but not the settings of the history and of keyspace events: ${cause}`;
     }
   }
   return section();

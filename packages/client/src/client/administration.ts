@@ -55,7 +55,7 @@ import { wholeScope } from '../calls/client-scope.ts';
 import { asStored } from '../calls/boundary/large-redis-values.ts';
 import { repeatAfterSplit } from '../calls/across-splits.ts';
 
-const TOKEN_OPTIONS = { ...known.progress, tokens: true, onTokens: true, onKind: true } as const;
+const TOKEN_OPTIONS = { ...known.progress, tokens: true, settings: true, onTokens: true, onKind: true } as const;
 const WITH_MARKS = 'a backup with unsettled records of an index';
 
 const doNothing = (): void => undefined;
@@ -91,6 +91,7 @@ export async function* backUp(
   refuseUnknownOptions<TakeBackupOptions>('backup', options, { ...TOKEN_OPTIONS, snapshot: true, onWait: true });
   const { onWait = warnOfWait } = options;
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
+  const wantsSettings = checkFlag('settings', options.settings) ?? true;
   const needsSnapshot = checkFlag('snapshot', options.snapshot);
   // A stale layout would leave out quotas.
   const layout = await layoutWithQuotas(context, options);
@@ -100,7 +101,8 @@ export async function* backUp(
     ...backupSettings(context, options),
     needsSnapshot,
     readValue,
-    readClusterSettings: () => readClusterSettings(context, layout, { signal, timeoutMs }),
+    readClusterSettings: async () =>
+      wantsSettings ? readClusterSettings(context, layout, { signal, timeoutMs }) : DEFAULT_SETTINGS,
     usesDatabase1: () => usesDatabase1(context, { signal, timeoutMs }),
     restoreProbe: new RestoreProbe({
       core: context.core,
@@ -135,7 +137,6 @@ export async function restore(
     restartTtls: true,
     ttlsFromBackup: true,
     quotas: true,
-    settings: true,
   });
   const { core } = context;
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;

@@ -7,6 +7,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import type { BackupTokenOptions, Client, RestoreOptions, TokenReport } from '@kvorum/client';
+import { verifyBackup } from '@kvorum/client';
 import { expect, it } from 'vitest';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import type { Mode } from '@kvorum/test-support/servers/cluster-node';
@@ -149,6 +150,31 @@ it('backs up and restores the settings, and restores the quotas, only for an adm
   expect(await to.cluster.setHistory({})).toMatchObject({ exclude: [] });
   await restore(to, bytes);
   expect(await to.cluster.setHistory({})).toMatchObject({ exclude: ['secrets/'] });
+});
+
+it("stores a reader's backup with status 3, unless the tokens and settings are left out on purpose", async () => {
+  const cluster = await form('secured');
+  const { security } = cluster;
+  const admin = await cluster.connectWith(security.adminToken);
+  writeFileSync(security.file('reader.token'), (await admin.tokens.create({ name: 'reader', role: 'reader' })).token);
+  const access = ['--ca-file', security.file('ca.crt'), '--token-file', security.file('reader.token')];
+  const backUp = (name: string, ...flags: string[]) =>
+    Release.current.kvorum(
+      'client',
+      '-s',
+      cluster.node(0).endpoint,
+      ...access,
+      'backup',
+      security.file(name),
+      ...flags,
+    );
+
+  expect(await Promise.all([backUp('a', '--no-tokens'), backUp('b', '--no-settings')])).toMatchObject([
+    { status: 3, output: expect.stringContaining('--no-settings') },
+    { status: 3, output: expect.stringContaining('--no-tokens') },
+  ]);
+  expect(await verifyBackup(security.file('a'))).toMatchObject({ keys: 0 });
+  expect(await backUp('c', '--no-tokens', '--no-settings')).toMatchObject({ status: 0 });
 });
 
 it('restores only the keys into an open cluster, whose own backups keep their format', async () => {

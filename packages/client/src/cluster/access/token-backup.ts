@@ -43,7 +43,8 @@ export async function saveTokens(context: ClusterContext, isRequested: boolean):
     return { set, report: { status: 'saved', tokens: set.tokens.length, revocations: revocationsOf(set).size } };
   } catch (error) {
     const missing = 'the backup has no tokens and no revocations';
-    if (lacksRole(error, mode)) return { report: omitted('not-admin', `${missing}: only an admin can back them up`) };
+    const cause = "only an admin can back them up; use an admin's token, or --no-tokens (tokens: false)";
+    if (lacksRole(error, mode)) return { report: omitted('not-admin', `${missing}: ${cause}`) };
     throw explain(error, 'back up');
   }
 }
