@@ -277,12 +277,16 @@ it('a rerun completes an expired collection that the first run has written', asy
   await source.redis.call('pexpire', 'list', String(HOUR_MS));
   const bytes = readFileSync(await agedBackup(source, 2 * HOUR_MS));
   // The first run loses its source between the key and its pages.
+  const hasWritten = async () =>
+    (await target.client.inspect(target.client.layout.nodes[0].address)).groups.some(
+      ({ restore }) => restore?.restored > 0,
+    );
   let passes = 0;
   async function* read() {
     passes += 1;
     for await (const block of readBlocks(Readable.from([bytes]))) {
       if (passes === 2 && block.type === 'entries' && block.entries.some(({ key }) => isHidden(key))) {
-        await vi.waitUntil(() => target.client.ttl('list'), { timeout: WAIT_MS_MAX });
+        await vi.waitUntil(hasWritten, { timeout: WAIT_MS_MAX });
         throw new Error('the source has gone');
       }
       yield encodeBlock(block);

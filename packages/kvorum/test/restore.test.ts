@@ -8,10 +8,12 @@ import { expect, it } from 'vitest';
 import { putWith, ttl } from '@kvorum/test-support/core/rig';
 import { b, createMachine, layoutOf, put, remove, text } from '@kvorum/test-support/core/values';
 import { runsOf } from '@kvorum/test-support/sample';
+import { abandonIn } from '../../client/src/backup/abandon-restore.ts';
 import { encodeBlock } from '../../client/src/backup/backup-file.ts';
 import type { Execute } from '../../client/src/calls/boundary/command-scope.ts';
 import { openBackup } from '../../client/src/backup/open-backup.ts';
 import { restoreInto } from '../../client/src/backup/restore.ts';
+import type { EntryHeader } from '../../server/src/core/state/batch.ts';
 import { EntryContext } from '../../server/src/core/state/entry-context.ts';
 import { DELETED_BYTES_MAX, restoreMarkerOf } from '../../server/src/core/state/key-value/restore-table.ts';
 import type { StateMachine } from '../../server/src/core/state/state-machine.ts';
@@ -56,7 +58,10 @@ class Groups {
   readonly #machines = new Map<GroupId, StateMachine>();
   readonly #context = new EntryContext();
 
-  constructor() {
+  readonly #header: EntryHeader;
+
+  constructor(clusterVersion = 8) {
+    this.#header = { wallMs: 0, shares: 64, spareBytes: undefined, clusterVersion };
     this.#storage.commits.immediate = true;
     this.restart();
   }
@@ -75,7 +80,11 @@ class Groups {
     cursor.next();
     const context = this.#context;
     context.begin(context.revision, context.logMs, 0);
-    return this.#machines.get(group)?.apply(cursor, context.nextRevision(), context) as CommandResult;
+    const machine = this.#machines.get(group);
+    machine.tables.keys.restore.beginLogEntry(this.#header);
+    const result = machine.apply(cursor, context.nextRevision(), context);
+    if (result.type === 'not-executed') throw new KvorumError(result.code, result.message);
+    return result;
   }
 
   expire(key: string): void {
@@ -100,14 +109,23 @@ class Groups {
     return [...this.#machines.values()].filter((machine) => restoreMarkerOf(machine) !== undefined).length;
   }
 
-  async restore({ value = 'saved', ttlMs, killedAt = Infinity, before }: Run = {}): Promise<void> {
+  #executeFor({ killedAt = Infinity, before }: Run): Execute {
     let commands = 0;
-    const execute: Execute = async (command, group) => {
+    return async (command, group) => {
       const number = commands++;
       await before?.(number);
       if (number >= killedAt) throw new KvorumError('timeout', 'killed');
       return this.apply(command, group);
     };
+  }
+
+  abandon(run: Run = {}): Promise<void> {
+    const doNothing = () => Promise.resolve();
+    return abandonIn({ layout, execute: this.#executeFor(run), fence: doNothing, undoSettings: doNothing });
+  }
+
+  async restore({ value = 'saved', ttlMs, ...run }: Run = {}): Promise<void> {
+    const execute = this.#executeFor(run);
     const backup = await openBackup(() => Readable.from([backupOf(value, ttlMs)]), undefined);
     const countKeys = (): Promise<number> => Promise.resolve(this.contents.size);
     const fence = (): Promise<void> => {
@@ -119,8 +137,8 @@ class Groups {
 }
 
 /** With the first page written. */
-async function interrupted(): Promise<Groups> {
-  const groups = new Groups();
+async function interrupted(clusterVersion?: number): Promise<Groups> {
+  const groups = new Groups(clusterVersion);
   await expect(groups.restore({ killedAt: 2 * GROUPS.length + 4 })).rejects.toMatchObject({
     outcome: 'unknown',
     message: expect.stringContaining('4 of 12 keys were processed: run the restore again') as string,
@@ -254,4 +272,45 @@ it('rejects a backup that changes between verification and restore', async () =>
   const contents = [backupOf('one'), backupOf('two')];
   const backup = await openBackup(() => Readable.from(contents.splice(0, 1)), undefined);
   await expect(Readable.from(backup.read()).toArray()).rejects.toThrow('changed between verification and restore');
+});
+
+it('reads the stored marker of an exclusive restore, and refuses other writes', () => {
+  const storage = new MemoryStateStorage();
+  storage.commits.immediate = true;
+  const record = {
+    key: Uint8Array.of(MACHINE_RECORD + 1),
+    value: Buffer.from('2d75ba6001070801640163050c040100', 'hex'),
+  };
+  storage.commit([{ group: 1, records: spansOf([record]) }], () => undefined);
+  const cursor = new CommandCursor(encodeCommands([{ sequence: 0, command: put('key', 'v') }]));
+  cursor.next();
+  expect(createMachine(1, storage).apply(cursor, 8, new EntryContext())).toMatchObject({ code: 'unavailable' });
+});
+
+it('gives way to a write that precedes the marker of its group, at cluster version 9', async () => {
+  const groups = new Groups(9);
+  const before = (command: number) => command === GROUPS.length && groups.apply(put('key-9', 'new'));
+  await expect(groups.restore({ before })).rejects.toThrow('another client has written keys');
+  expect([groups.contents, groups.isUnfinished]).toEqual([new Map([['key-9', 'new']]), false]);
+});
+
+it.each([8, 9])('an abandonment at cluster version %i can be interrupted anywhere', async (clusterVersion) => {
+  // For each group: a read, a revocation, two deletes, and the end of its marker.
+  for (let killedAt = 0; killedAt < 5 * GROUPS.length; killedAt += 1) {
+    const groups = await interrupted(clusterVersion);
+    await expect(groups.abandon({ killedAt })).rejects.toThrow('killed');
+    groups.restart();
+    if (killedAt > GROUPS.length && groups.contents.size > 0)
+      await expect(groups.restore()).rejects.toThrow('--abandon');
+    await groups.abandon();
+    expect([groups.contents.size, groups.isUnfinished]).toEqual([0, false]);
+  }
+});
+
+it('a running restore writes nothing after its abandonment', async () => {
+  const groups = new Groups(9);
+  let abandoning: Promise<void> | undefined;
+  const before = (command: number) => command >= 2 * GROUPS.length + 4 && (abandoning ??= groups.abandon());
+  await expect(groups.restore({ before })).rejects.toThrow('has abandoned it');
+  expect([groups.contents.size, groups.isUnfinished]).toEqual([0, false]);
 });

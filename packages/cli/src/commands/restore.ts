@@ -8,11 +8,13 @@ import { SavedTextDecoder, UnsupportedEncoding } from '@kvorum/client/text/inter
 import { pluralize } from '@kvorum/common/internal';
 import { tokenCounts, tokenNotices } from '../access/token-report.ts';
 import type { Given } from '../arguments/command-arguments.ts';
+import { checkCount } from '../arguments/command-arguments.ts';
 import { sections } from '../arguments/command-spec.ts';
 import type { CommandContext } from '../command.ts';
 import { defineCommand } from '../command.ts';
 import { ownDetail } from '../explain-error.ts';
 import type { Report } from '../output/report.ts';
+import { ok } from '../output/report.ts';
 import { escapeControls } from '../text/terminal-text.ts';
 import type { Word } from '../text/words.ts';
 import { UsageError } from '../text/words.ts';
@@ -37,6 +39,7 @@ export const restore = defineCommand({
     { name: '--no-settings', summary: "ignore the backup's settings" },
     { name: '--restart-ttls', summary: 'count TTLs from now, which revives the expired keys' },
     { name: '--ttls-from-backup', summary: 'count TTLs from the backup and omit the expired keys; the default' },
+    { name: '--abandon', summary: 'without FILE: delete all data of an unfinished restore' },
     ...sourceFlags,
     ...partFlags,
   ],
@@ -49,18 +52,20 @@ export const restore = defineCommand({
     'With --prefix or --database, it previews the differences and restores those keys into a live cluster. It skips',
     'keys that change after the preview, and then exits with status 3.',
     'FILE may also be a folder or s3://BUCKET/PATH, of which it takes the latest backup.',
-    'To complete an interrupted restore, run it again with the same backup.',
+    'The cluster refuses other clients until a whole restore ends. If it is interrupted, run it again with the same backup.',
     '',
     'With "-" as FILE the backup comes from standard input:',
     '  gunzip < friday.kvorum.gz | kvorum client restore -',
   ],
   ifUnknown: ownDetail,
   inNamespace: 'refused',
-  parse: parseRestore,
-  run: async (command, context) =>
-    command.part === undefined
-      ? restoreBackup(command, context)
-      : (await import('../partial-restore/restore-part.ts')).restorePart(command, command.part, context),
+  hasForms: true,
+  parse: (given, file) => (given.flags.has('--abandon') ? parseAbandon(given) : parseRestore(given, file)),
+  run: async (command, context) => {
+    if ('abandons' in command) return abandonRestore(context);
+    if (command.part === undefined) return restoreBackup(command, context);
+    return (await import('../partial-restore/restore-part.ts')).restorePart(command, command.part, context);
+  },
 });
 
 interface RestoreCommand extends Source {
@@ -77,7 +82,21 @@ interface RestoreCommand extends Source {
   readonly mode?: 'foreground';
 }
 
+function parseAbandon({ spec, flags, operands }: Given): Pick<RestoreCommand, 'mode'> & { readonly abandons: true } {
+  const other = spec.flags.find(({ name }) => name !== '--abandon' && flags.has(name));
+  if (other !== undefined || operands.length > 0)
+    throw new UsageError(`--abandon deletes all data of the unfinished restore, and takes no ${other?.name ?? 'FILE'}`);
+  return { abandons: true };
+}
+
+async function abandonRestore({ client, output, timeoutMs, signal }: CommandContext): Promise<Report> {
+  await client.cluster.abandonRestore({ timeoutMs, signal });
+  const lines = [ok(output, 'the restore is abandoned, and its data is deleted')];
+  return { json: { command: 'restore', abandoned: true }, lines, hasWritten: true };
+}
+
 function parseRestore(given: Given, file: Word): RestoreCommand {
+  checkCount(given, 1, 'restore FILE');
   if (given.flags.has('--restart-ttls') && given.flags.has('--ttls-from-backup'))
     throw new UsageError('--restart-ttls and --ttls-from-backup contradict each other; pass one of them');
   const part = parsePart(given);

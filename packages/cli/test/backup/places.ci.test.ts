@@ -8,6 +8,7 @@ import timers from 'node:timers/promises';
 import { Decrypter, Encrypter, generateIdentity, identityToRecipient } from 'age-encryption';
 import fc from 'fast-check';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { beginRestoresAtVersion8 } from '@kvorum/test-support/core/old-restores';
 import { KvorumError, verifyBackup } from '@kvorum/client';
 import { newClient, refuseConnections, useCluster } from '@kvorum/test-support/cli/cluster-session';
 import { MockCredentials } from '@kvorum/test-support/cli/mock-credentials';
@@ -374,10 +375,11 @@ describe('the choice of a backup', () => {
   });
 });
 
-describe('a backup during an unfinished restore', () => {
+describe('a backup during an unfinished restore from before cluster version 9', () => {
   const warned = expect.stringContaining('taken during an unfinished restore');
 
   async function setUp() {
+    beginRestoresAtVersion8();
     const client = await newClient();
     const bytes = await buffer(cluster().client.backup());
     const passes = [bytes, bytes.subarray(0, 50)];

@@ -5,7 +5,7 @@
 import type { Clock, NodeId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
-import { splitsOf } from '@kvorum/common/internal';
+import { hasPhrase, splitsOf } from '@kvorum/common/internal';
 import type { ClientCore, ClientTimings } from '../core/index.ts';
 import type { RetryPolicy } from '../core/steps/retry.ts';
 import { errorOf } from '../core/procedures/snapshot-attachment.ts';
@@ -31,7 +31,10 @@ export type Part =
 export function exportRetries({ timings }: ExportSettings): RetryPolicy {
   const { backupPauseMsMin: pauseMsMin, backupPauseMsMax: pauseMsMax, backupAttemptsMax } = timings;
   const mayRetry: RetryPolicy['mayRetry'] = (error, attempt) =>
-    error.retryable && !(error instanceof GroupSplitError) && attempt < backupAttemptsMax;
+    error.retryable &&
+    !(error instanceof GroupSplitError) &&
+    !hasPhrase(error.message, 'unfinished-restore') &&
+    attempt < backupAttemptsMax;
   return { pauseMsMin, pauseMsMax, mayRetry };
 }
 

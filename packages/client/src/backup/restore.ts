@@ -8,7 +8,7 @@
  */
 import type { Command, GroupId, Layout, RestoreMarker, Version } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
-import { dataGroups } from '@kvorum/common/internal';
+import { dataGroups, hasPhrase } from '@kvorum/common/internal';
 import { withOutcome } from '../core/steps/errors.ts';
 import { badRequest } from '../calls/options/arguments.ts';
 import type { BackupEntry } from './backup-file.ts';
@@ -17,7 +17,7 @@ import type { VerifiedBackup } from './open-backup.ts';
 import { savedBlocksOf } from './open-backup.ts';
 import type { Execute } from '../calls/boundary/command-scope.ts';
 import type { MarkedGroups } from '../cluster/restore-markers.ts';
-import { FIRST_GROUP, RestoreMarkers } from '../cluster/restore-markers.ts';
+import { FIRST_GROUP, OVERTAKEN, RestoreMarkers } from '../cluster/restore-markers.ts';
 import type { RestoredTtls } from './restored-ttls.ts';
 import { hasExpired, ttlAfter, UNCHANGED_TTLS } from './restored-ttls.ts';
 import { restoreMarks } from './saved-marks.ts';
@@ -42,7 +42,7 @@ export interface RestoreTarget {
   mergeSettings?(): Promise<void>;
 }
 
-const START_OVER = 'restore into a new cluster, or delete all keys first';
+const START_OVER = 'delete its data with "kvorum client restore --abandon"';
 
 /**
  * Returns the number of keys that it has left out as expired. After a `GroupSplitError`, a rerun under the new layout
@@ -82,19 +82,23 @@ export async function restoreInto(
     // Markers are set only after all groups are fenced, so a resumed restore ends no lease that was granted since.
     if (found.size === 0) await target.fence(groups);
     const { digest, clusterId, madeMs, keys } = backup;
-    const marked = await markers.set({ digest, clusterId, madeMs, keys, restored: 0, resumable: true }, found);
-    // The run that this one resumes may still have been writing.
-    let obstacle = found.size > 0 ? whyIncomplete(marked, await markers.read()) : undefined;
-    if (obstacle === undefined) {
-      await write(marked);
-      obstacle = whyIncomplete(marked, await markers.read());
-    }
+    const marker = { digest, clusterId, madeMs, keys, restored: 0, resumable: true };
+    const marked = await markers.set(marker, found).catch(async (error: unknown) => {
+      if (!(error instanceof KvorumError) || error.code !== 'conflict') throw error;
+      await markers.discard(await markers.read());
+      remedy = 'stop the other clients, delete their keys, and run the restore again';
+      throw error;
+    });
+    await write(marked);
+    const obstacle = whyIncomplete(marked, await markers.read());
     if (obstacle === undefined) return await finish(marked);
     remedy = '"status" shows whether a restore is unfinished';
     throw badRequest(obstacle);
   } catch (error) {
     if (!(error instanceof KvorumError) || error instanceof GroupSplitError) throw error;
-    const message = `${error.message}; ${done} of ${backup.keys} keys were processed: ${remedy}`;
+    // A group refuses a write whose marker has been replaced like that of any other client.
+    const problem = hasPhrase(error.message, 'unfinished-restore') ? OVERTAKEN : error.message;
+    const message = `${problem}; ${done} of ${backup.keys} keys were processed: ${remedy}`;
     const cause = error.code === 'cancelled' ? error.cause : error;
     throw new KvorumError(error.code, message, { cause, outcome: 'unknown' });
   }
@@ -106,26 +110,26 @@ async function admit(
   markers: RestoreMarkers,
   { digest }: VerifiedBackup,
 ): Promise<MarkedGroups> {
-  await target.freeDeleted?.();
-  const hidden = (await target.countHiddenKeys?.()) ?? 0;
-  const present = hidden + (await target.countKeys());
   const marked = await markers.read();
-  if (present === 0) {
+  const counts = await countKeys(target);
+  if (counts?.all === 0) {
     if (marked.size === 0) return marked;
-    await markers.abandon(marked);
-    // The abandoned restore may still have been writing.
-    const late = (await target.countKeys()) + ((await target.countHiddenKeys?.()) ?? 0);
-    if (late > 0) throw notEmpty(late, 'another restore was writing to it');
+    await markers.discard(marked);
+    // The discarded restore may still have been writing.
+    if ((await countKeys(target))?.all !== 0) throw notEmpty(undefined, 'another restore was writing to it');
     return new Map();
   }
+  const present = counts?.all;
   const unfinished = [...marked.values()].map(({ marker }) => marker);
-  if (unfinished.length === 0 && hidden === present)
-    throw notEmpty(
-      present,
-      'they belong to the Redis port: send FLUSHALL there (see --redis-allow-flush), or use a new cluster',
-    );
-  if (unfinished.length === 0)
+  if (unfinished.length === 0) {
+    if (counts === undefined) throw notEmpty(present, 'another restore has just begun');
+    if (counts.hidden === present)
+      throw notEmpty(
+        present,
+        'they belong to the Redis port: send FLUSHALL there (see --redis-allow-flush), or use a new cluster',
+      );
     throw notEmpty(present, 'it has no unfinished restore to complete. "restore --prefix" works on a live cluster');
+  }
   const other = unfinished.find((marker) => marker.digest !== digest);
   if (other !== undefined)
     throw notEmpty(present, `its unfinished restore is of ${describe(other)}: rerun that one, or ${START_OVER}`);
@@ -134,9 +138,21 @@ async function admit(
   return marked;
 }
 
-function notEmpty(keys: number, detail: string): KvorumError {
-  const message = `the cluster has ${keys} keys already, but a restore needs an empty cluster. Nothing was changed; ${detail}`;
-  return badRequest(message);
+/** Returns undefined during an exclusive restore, whose groups show no keys. */
+async function countKeys(target: RestoreTarget): Promise<{ all: number; hidden: number } | undefined> {
+  try {
+    await target.freeDeleted?.();
+    const hidden = (await target.countHiddenKeys?.()) ?? 0;
+    return { all: hidden + (await target.countKeys()), hidden };
+  } catch (error) {
+    if (error instanceof KvorumError && hasPhrase(error.message, 'unfinished-restore')) return undefined;
+    throw error;
+  }
+}
+
+function notEmpty(keys: number | undefined, detail: string): KvorumError {
+  const state = keys === undefined ? 'is in use' : `has ${keys} keys already`;
+  return badRequest(`the cluster ${state}, but a restore needs an empty cluster. Nothing was changed; ${detail}`);
 }
 
 function describe({ clusterId, keys, digest }: RestoreMarker): string {
@@ -150,7 +166,7 @@ function describe({ clusterId, keys, digest }: RestoreMarker): string {
 function whyIncomplete(before: MarkedGroups, after: MarkedGroups): string | undefined {
   for (const [group, { version }] of before) {
     const now = after.get(group);
-    if (now?.version !== version) return 'another run has completed or replaced this restore';
+    if (now?.version !== version) return OVERTAKEN;
     if (!now.marker.resumable) return 'too many keys were deleted during the restore';
   }
   return undefined;

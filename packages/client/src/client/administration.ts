@@ -11,10 +11,11 @@ import { asking } from '../core/procedures/requests.ts';
 import { prepareTokenRestore, saveTokens } from '../cluster/access/token-backup.ts';
 import { enforceSecurity } from '../cluster/access/token-management.ts';
 import { badRequest, checkFlag, checkSignal } from '../calls/options/arguments.ts';
+import { abandonIn } from '../backup/abandon-restore.ts';
 import type { BackupKind } from '../backup/check-backup.ts';
 import type { BackupOptions, RestoreOptions, TakeBackupOptions } from '../backup/backup.ts';
 import { backupOf, TAKEN_DURING_RESTORE, warningOf } from '../backup/backup.ts';
-import { restoreRedisDatabase, usesDatabase1 } from '../backup/redis-database.ts';
+import { LEFT_DATABASE_1, restoreRedisDatabase, usesDatabase1 } from '../backup/redis-database.ts';
 import { restoreMarks } from '../backup/saved-marks.ts';
 import type { SettingsOutcome } from '../backup/saved-settings.ts';
 import { readClusterSettings, restoreClusterSettings } from '../backup/saved-settings.ts';
@@ -65,6 +66,10 @@ export function clusterCalls(context: ClientContext): Client['cluster'] {
     ...clusterChanges((options) => clusterContext(context, options)),
     ...historyAdministration(context, (options) => clusterContext(context, options)),
     ...quotaAdministration(context, (options) => clusterContext(context, options)),
+    abandonRestore: async (options = {}) => {
+      refuseUnknownOptions('cluster.abandonRestore', options, known.call);
+      return abandonRestore(context, await clusterContext(context, options));
+    },
     enforceSecurity: async (options = {}) => {
       refuseUnknownOptions('cluster.enforceSecurity', options, known.wait);
       return enforceSecurity(await clusterContext(context, options));
@@ -170,7 +175,7 @@ export async function restore(
       freeDeleted: () => freeDeletedIfEmpty(context, { timeoutMs, signal }),
       fence: (groups) => fenceForRestore(execute, groups, backup, context.clock.wallMs()),
       prepareSettings: async () => {
-        await restoreRedisDatabase(context, backup.usesDatabase1 === true, { timeoutMs, signal });
+        await restoreRedisDatabase(context, backup.usesDatabase1 === true, notes, { timeoutMs, signal });
         const saved = backup.settings ?? DEFAULT_SETTINGS;
         if (wantsSettings) outcome = await restoreClusterSettings(context, saved, notes, { timeoutMs, signal });
       },
@@ -187,6 +192,29 @@ export async function restore(
   });
   reportRestore(backup, { expired, tokens: await tokens.finish(), quotas, settings: outcome }, options);
   return backup.keys;
+}
+
+/** To undo what restores have set is to restore the settings, quotas and tokens of a backup that has none. */
+async function abandonRestore(context: ClientContext, cluster: ClusterContext): Promise<void> {
+  const { core, clock } = context;
+  const options = { timeoutMs: cluster.timeoutMs, signal: cluster.signal };
+  // Only an admin can undo them, and this read refuses anybody else before a key is deleted.
+  if ((await RestoreNotes.read(context, options)).names.some((name) => name !== LEFT_DATABASE_1))
+    await readClusterSettings(context, cluster.layout, options);
+  const undoSettings = async (): Promise<void> => {
+    const notes = await RestoreNotes.read(context, options);
+    if (notes.get(LEFT_DATABASE_1) !== undefined) await restoreRedisDatabase(context, true, notes, options);
+    await restoreClusterSettings(context, DEFAULT_SETTINGS, notes, options);
+    await (await prepareQuotaRestore(context, cluster, [], notes)).install?.();
+  };
+  await repeatAfterSplit(() => {
+    const layout = core.layout as Layout;
+    return withCommands(core, layout, options, (execute) => {
+      const fence: RestoreTarget['fence'] = (groups) =>
+        fenceForRestore(execute, groups, { revision: 0, madeMs: 0 }, clock.wallMs());
+      return abandonIn({ layout, execute, fence, undoSettings });
+    });
+  });
 }
 
 /** Sets saved marks for a partial restore. */

@@ -286,14 +286,14 @@ export interface Client
    *
    * @returns The chunks of a backup file, for {@link Client.restore}.
    * @throws `unavailable` if a group stays unreachable after retries. `unsupported-version`, `unsupported`, `conflict`
-   *   or `snapshot-expired` if no cluster snapshot can be taken and the backup does not fall back. `conflict` after the
-   *   last chunk if the cluster has an unfinished restore, unless `onKind` is given.
+   *   or `snapshot-expired` if no cluster snapshot can be taken and the backup does not fall back. `unavailable` during
+   *   an unfinished restore; if that began before cluster version 9, `conflict` at the end, unless `onKind` is given.
    */
   backup(options?: TakeBackupOptions): AsyncIterableIterator<Uint8Array>;
   /**
    * Restores a backup into an empty cluster of any size. Every key gets a higher version than it had in the backup.
-   * Calling it again with the same backup resumes an interrupted restore and preserves keys written or deleted in
-   * between. A cluster without keys is always restored from the start. A new restore ends the cluster's leases and
+   * Other calls get `unavailable` until the restore ends. Calling it again with the same backup resumes an interrupted
+   * restore, and `cluster.abandonRestore` deletes its data. A new restore ends the cluster's leases and
    * locks, and resets its watches. Keys keep their deadlines, so those that have expired since the backup are left out.
    * An admin's restore begins with the saved settings, except those that the operator has changed. It ends by setting
    * the quotas and merging the backup's tokens and revocations into a secured cluster, which may revoke this client's
@@ -348,6 +348,13 @@ export interface Client
   readonly cluster: ClusterChanges &
     HistoryAdministration &
     QuotaAdministration & {
+      /**
+       * Abandons an unfinished restore, so that the cluster is empty and serves clients again. Deletes the keys of all
+       * databases, and removes the settings, quotas and tokens that restores have set. Repeat an interrupted call.
+       *
+       * @throws `bad-request` if no restore is unfinished; `forbidden` if it takes an admin to undo the settings.
+       */
+      abandonRestore(options?: ClusterOptions): Promise<void>;
       /**
        * Ends a rolling upgrade by raising the cluster version to the highest that all members support. Afterwards no
        * node can roll back to an older release. Idempotent.

@@ -20,7 +20,17 @@ const ITERATING = new Set(['scan', 'keys', 'history', 'observe']);
 /** The methods that write, by their number of arguments, including the options. */
 const WRITING = [
   [],
-  ['commit', 'clear', 'reindex', 'acquire', 'tryAcquire', 'finalize', 'enforceSecurity', 'purgeHistory'],
+  [
+    'commit',
+    'clear',
+    'reindex',
+    'acquire',
+    'tryAcquire',
+    'finalize',
+    'enforceSecurity',
+    'abandonRestore',
+    'purgeHistory',
+  ],
   [
     'delete',
     'persist',

@@ -97,6 +97,7 @@ const phrases = {
   'open-snapshots':
     /^no snapshot was taken: n\d+ (?:has reached its limit of \d+|keeps too much memory for) open snapshots/,
   'silent-pin': /^the snapshot has expired because (n\d+ does not answer)/,
+  'unfinished-restore': /^a restore is unfinished, so the cluster serves no keys/,
   'too-many-redis-keys': /^the request touches more than /,
   'earliest-moment': /^the history does not reach back to .+; the earliest moment is (\S+)$/,
 

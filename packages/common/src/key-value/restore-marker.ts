@@ -8,6 +8,9 @@
  *    been deleted since the marker was set. No key has that version, so it is also a fencing token: once the marker is
  *    gone, such commands mismatch. For a key with a TTL, an `atomic` with one such version check and one put of the
  *    same key does the same.
+ * 3. From cluster version 9, only an empty group takes a first marker, and the restore is _exclusive_: the group
+ *    refuses other clients until the marker is cleared, and so has no deleted keys to record.
+ * 4. A marker that is not `resumable` admits no key, and lets a client empty the group to abandon the restore.
  */
 import type { Reader } from '../encoding/codec.ts';
 import { decodeAll, tryDecode, Writer } from '../encoding/codec.ts';
@@ -26,7 +29,7 @@ export interface RestoreStatus {
   readonly keys: number;
   /** The number of keys written so far. */
   readonly restored: number;
-  /** False if too many keys have been deleted since the restore began. */
+  /** False if the restore can only be abandoned, as after an interrupted `cluster.abandonRestore`. */
   readonly resumable: boolean;
 }
 

@@ -50,6 +50,8 @@ const RULE_SINCE = {
   purgedNames: 9,
   /** The applied state stores the lost downtime, so that a replica snapshot carries it. */
   storedLostTime: 9,
+  /** A restore begins only in an empty group, which then refuses other clients. */
+  exclusiveRestores: 9,
 } as const;
 
 /** A layout or an entry's header. One that names no version has version 1. */

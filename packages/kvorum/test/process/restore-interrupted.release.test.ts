@@ -19,7 +19,7 @@ function run(cluster: Cluster, words: readonly string[], input?: Uint8Array): Pr
   return running.then(({ stdout }) => stdout);
 }
 
-it('an interrupted restore shows in status, and resumes after a crash without undoing later writes', async () => {
+it('an interrupted restore shows in status, and resumes after a crash', async () => {
   const bench = testBench();
   const from = await Cluster.form(bench, 1, { partitions: 2 });
   const to = await Cluster.form(bench, 3, { partitions: 3 });
@@ -34,18 +34,13 @@ it('an interrupted restore shows in status, and resumes after a crash without un
     onProgress: () => stop.abort(),
   });
   await expect(restoring).rejects.toMatchObject({ code: 'cancelled', outcome: 'unknown' });
-  const [changed, deleted] = (await Readable.from(target.keys({ limit: 2 })).toArray()) as { key: Uint8Array }[];
-  if (changed === undefined || deleted === undefined) throw new Error('the first page is missing');
-  await target.put(changed.key, 'new');
-  await target.delete(deleted.key);
-  await target.put('created', 'new');
   await to.endAll('SIGKILL');
   to.startAll();
   await to.healthy();
 
-  const present = await target.count();
+  await expect(target.count()).rejects.toMatchObject({ code: 'unavailable' });
+  const present = JSON.parse((await run(to, ['status', '--json'])).toString()).restore.restored;
   expect(present).toBeLessThan(KEYS);
-  expect(await target.verify()).toMatchObject({ keys: present, differing: 0 });
   expect((await run(to, ['status'])).toString()).toContain(`unfinished, ${present} of ${KEYS} keys written`);
   expect(JSON.parse((await run(to, ['status', '--json'])).toString())).toMatchObject({
     restore: { keys: KEYS, restored: present, resumable: true, clusterId: source.layout?.clusterId },
@@ -53,11 +48,11 @@ it('an interrupted restore shows in status, and resumes after a crash without un
   const another = await buffer(source.backup());
   await expect(run(to, ['restore', '-'], another)).rejects.toThrow('its unfinished restore is of another backup');
   await expect(run(to, ['restore', '-'], backup.subarray(0, -1))).rejects.toThrow('corrupt backup');
-  expect(await target.count()).toBe(present);
+  await expect(target.put('key-0', 'new')).rejects.toMatchObject({ code: 'unavailable' });
 
   expect((await run(to, ['restore', '-'], backup)).toString()).toBe(`OK ${KEYS} keys, from a snapshot\n`);
   expect(await target.count()).toBe(KEYS);
-  expect(await target.getMany([changed.key, deleted.key])).toMatchObject([{ text: 'new' }, undefined]);
+  expect(await target.verify()).toMatchObject({ keys: KEYS, differing: 0 });
   expect((await run(to, ['status'])).toString()).not.toContain('restore');
   await expect(run(to, ['restore', '-'], backup)).rejects.toThrow(`has ${KEYS} keys already`);
 });

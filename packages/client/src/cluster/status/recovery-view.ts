@@ -62,10 +62,10 @@ export function viewRestore(groups: readonly GroupView[]): RestoreStatus | undef
 
 export function unfinishedRestoreText(restore: RestoreStatus | undefined): string | undefined {
   if (restore === undefined) return undefined;
-  const remedy = restore.resumable
-    ? 'if it was interrupted, run "kvorum client restore" again with the same backup'
-    : 'too many keys have been deleted since to complete it, so restore into an empty cluster';
-  return `a restore is unfinished, so keys may be missing; ${remedy}`;
+  const rerun = restore.resumable
+    ? 'if it was interrupted, run "kvorum client restore" again with the same backup, or '
+    : '';
+  return `a restore is unfinished, so keys may be missing; ${rerun}delete its data with "kvorum client restore --abandon"`;
 }
 
 /** Finds the earliest moment that a revert accepts. Returns undefined unless every partition has reported its reach. */

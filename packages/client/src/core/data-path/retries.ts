@@ -7,6 +7,7 @@
  */
 import type { NodeId, Problem } from '@kvorum/common';
 import { formatAddress, isQuery, KvorumError } from '@kvorum/common';
+import { hasPhrase } from '@kvorum/common/internal';
 import { travelsAlone } from './blocks.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
 import type { Hedges } from './hedges.ts';
@@ -67,6 +68,14 @@ export class Retries {
   }
 
   onRefused(task: Task, channel: GroupChannel, node: NodeId, refused: Refused): void {
+    if (hasPhrase(refused.message, 'unfinished-restore')) {
+      // No other node can help, unless a member that lags has missed the end of the restore.
+      if (task.freshness !== undefined) this.#askLeader(task, channel);
+      // A batch of reads is refused whole, and may hold one of the restore itself.
+      else if (task.calls.length > 1 && isQuery(operationOf(task))) this.#tasks.split(task);
+      else this.#tasks.fail(task, refused.code, refused.message);
+      return;
+    }
     if (this.#isLastRefusal(task, refused)) {
       task.lastError = refused.message;
       return;

@@ -232,7 +232,7 @@ class OpenSnapshot implements ClusterSnapshot {
    * expired.
    */
   #isOutage({ code, message }: KvorumError): boolean {
-    if (code === 'unavailable' || code === 'timeout') return true;
+    if (code === 'unavailable' || code === 'timeout') return !hasPhrase(message, 'unfinished-restore');
     return this.#options.isResumable === true && hasPhrase(message, 'silent-pin');
   }
 

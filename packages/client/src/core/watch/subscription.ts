@@ -31,7 +31,7 @@ import type {
 } from '@kvorum/common';
 import { copyBytes, decodeChanges, KvorumError } from '@kvorum/common';
 import type { LargeCommit } from '@kvorum/common/internal';
-import { checkInvariant, countsOf, splitsOf } from '@kvorum/common/internal';
+import { checkInvariant, countsOf, hasPhrase, splitsOf } from '@kvorum/common/internal';
 import type { Answer, ReplyStream } from '../links/node-link.ts';
 import type { ResetReason } from './followed-group.ts';
 import { FollowedGroup } from './followed-group.ts';
@@ -404,9 +404,10 @@ export class Subscription {
     this.#retry(this.#cancel(stream), stream.node, isOutage ? Infinity : undefined);
   }
 
-  #isPermanent({ code, retryable }: KvorumError, { groups }: Stream): boolean {
-    // The client's writes wait for a new watch, so it must not wait for capacity.
-    if (code === 'busy') return [...groups.values()].some((each) => each.isLastChanceToStart);
+  #isPermanent({ code, message, retryable }: KvorumError, { groups }: Stream): boolean {
+    // The client's writes wait for a new watch, so it must not wait for capacity, or for the end of a restore.
+    if (code === 'busy' || (hasPhrase(message, 'unfinished-restore') && this.#startedMs === undefined))
+      return [...groups.values()].some((each) => each.isLastChanceToStart);
     // A failover can bring more watches to a connection than it takes. Other members may have capacity.
     if (code === 'limit-exceeded') return this.#startedMs === undefined;
     // One node's refusal of the credentials is not final: see denial.ts.

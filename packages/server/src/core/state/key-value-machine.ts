@@ -200,6 +200,7 @@ export type CoordinationView = Pick<
   | 'keys'
   | 'keysRevision'
   | 'restoreVersion'
+  | 'hasExclusiveRestore'
   | 'canExpire'
   | 'mayBeOverdueAt'
   | 'locksOf'
@@ -277,6 +278,11 @@ export class KeyValueMachine implements StateMachine {
     return this.#tables.keys.restore.marker?.version;
   }
 
+  /** Whether the group serves only what restore-gate.ts allows. */
+  get hasExclusiveRestore(): boolean {
+    return this.#tables.keys.restore.isExclusive;
+  }
+
   /** Whether the group has a key with a TTL, or a lease. */
   get canExpire(): boolean {
     return this.#tables.keys.timers.size + this.#tables.leases.size > 0;
@@ -347,7 +353,7 @@ export class KeyValueMachine implements StateMachine {
     context.isLarge = false;
     this.#unflushedBytes = undefined;
     // A put is not decoded, so that it allocates nothing.
-    const isPlainPut = cursor.type === 'put' && context.prefixes === undefined;
+    const isPlainPut = cursor.type === 'put' && context.prefixes === undefined && !keys.restore.isExclusive;
     if (isPlainPut && (intents.size === 0 || !intents.isLocked(keyLock(keyOf(cursor))))) {
       keys.put(cursor, version, context);
       return { type: 'written', version };

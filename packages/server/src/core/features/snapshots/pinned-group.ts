@@ -14,6 +14,7 @@ import { refusal } from '../../messages/replies.ts';
 import { answerIndexQuery } from '../../state/indexes/index-answers.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
 import { answerWithLifetimes } from '../../state/key-value/answer-with-lifetimes.ts';
+import { RESTORE_UNFINISHED } from '../../state/restore-gate.ts';
 import type { PinnedTables } from '../../state/tables.ts';
 import { overlap } from '../../storage/cold-read.ts';
 import type { PinnedState } from '../../storage/storage-ports.ts';
@@ -31,6 +32,7 @@ export class PinnedGroup {
   readonly #stored: PinnedState;
   readonly #copy: PinnedTables;
   readonly #logMs: number;
+  readonly #hasExclusiveRestore: boolean;
 
   constructor(
     coordination: CoordinationView,
@@ -44,6 +46,7 @@ export class PinnedGroup {
     this.commits = this.#copy.commits;
     this.#stored = stored;
     this.#logMs = logMs;
+    this.#hasExclusiveRestore = coordination.hasExclusiveRestore;
     const prepared = this.#copy.intents.flatMap(({ writes }) => writes.map(({ key, record }) => record?.value ?? key));
     this.buffers = [...new Set([...entries, ...prepared, ...(stored.retained ?? [])].map(({ buffer }) => buffer))];
   }
@@ -63,6 +66,7 @@ export class PinnedGroup {
   }
 
   read(query: SnapshotRead['query']): GroupReply {
+    if (this.#hasExclusiveRestore) return refusal(RESTORE_UNFINISHED.code, RESTORE_UNFINISHED.message);
     const { served } = this;
     if (isIndexQuery(query)) {
       const hasStaleLists = this.#copy.intents.length > 0;

@@ -35,6 +35,7 @@ import { refusal } from '../../messages/replies.ts';
 import type { Responder } from '../../requests/responder.ts';
 import { ChangeRing } from './change-ring.ts';
 import type { ChangeSink } from '../../state/change-sink.ts';
+import { RESTORE_UNFINISHED } from '../../state/restore-gate.ts';
 import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
 import { checkWatch, isLeaseFeed } from './check-watch.ts';
 import type { RevisionQuery } from './confirmations.ts';
@@ -238,6 +239,8 @@ export class WatchHub implements WatchOwner {
   #admit(request: WatchRequest, responder: Responder, link: WatchLink): Refused | undefined {
     const { watchesPerConnectionMax } = this.#host.settings.limits;
     if (responder.credit === 0) return refusal('bad-request', 'a watch is a stream and needs initial credit');
+    if (request.groups.some(({ group }) => this.#groups.get(group)?.refuses(request.target) === true))
+      return refusal(RESTORE_UNFINISHED.code, RESTORE_UNFINISHED.message);
     if ((this.#countsOf(request.target).get(link) ?? 0) >= watchesPerConnectionMax) {
       const message = `the connection has reached its limit of ${watchesPerConnectionMax} watches; ${REMEDY}`;
       return refusal('limit-exceeded', message);

@@ -18,6 +18,7 @@ import type { AppliedState } from '../../replication/replication-protocol.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
 import type { HistoryView } from '../../state/history/history-view.ts';
 import { rangeLock } from '../../state/intents/lock-set.ts';
+import { mayWatchInRestore } from '../../state/restore-gate.ts';
 import type { ChangeRing } from './change-ring.ts';
 import type { RevisionQuery } from './confirmations.ts';
 import { Confirmations } from './confirmations.ts';
@@ -96,6 +97,11 @@ export class WatchedGroup implements SubscribedGroup {
     return this.#starts.size > 0;
   }
 
+  /** Whether a restore keeps watches of this target out. */
+  refuses(target: WatchTarget): boolean {
+    return this.#log?.coordination?.hasExclusiveRestore === true && !mayWatchInRestore(target);
+  }
+
   add(watch: Watch, from: Version | undefined, now: Instant, waitMsMax: number): void {
     const { revision } = this.#applied;
     this.#watches.add(watch);
@@ -125,6 +131,8 @@ export class WatchedGroup implements SubscribedGroup {
 
   /** Starts or ends the watches that wait, as far as that can be decided now. */
   step(now: Instant): void {
+    if (this.#log?.coordination?.hasExclusiveRestore === true)
+      for (const watch of this.#watches) if (this.refuses(watch.target)) watch.end(this.id, { type: 'unavailable' });
     if (this.#needsQuery) this.confirmations.ask(now);
     this.#needsQuery = false;
     for (const [watch, start] of this.#starts) {

@@ -9,6 +9,7 @@
  * 3. The key is due to expire, and no tick has removed it yet.
  * 4. An intent writes the key. The exception is an intent that is known to have committed: its write is the answer.
  * 5. The storage fails. The ordinary read then fails within the node's loop, where damage stops the node.
+ * 6. The group has an exclusive restore.
  *
  * State: the length of the log at the latest election.
  */
@@ -58,7 +59,7 @@ export class DirectReader {
   read(key: Uint8Array, decisionOf: DecisionLookUp): DirectAnswer | undefined {
     const { coordination, applied, isBeingReplaced } = this.#state;
     if (coordination === undefined || isBeingReplaced || applied.index < this.#electedAtIndex) return undefined;
-    if (!this.#time.credit.isCredited) return undefined;
+    if (!this.#time.credit.isCredited || coordination.hasExclusiveRestore) return undefined;
     return this.#seat.readScheduler?.tryNow((nowMs) => {
       const intent = writerOf(key, coordination);
       if (intent === undefined) return this.#readStored(key, nowMs);

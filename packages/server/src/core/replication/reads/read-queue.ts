@@ -22,6 +22,7 @@ import type { ReplySink } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
 import type { GroupState } from '../../state/group-state.ts';
 import { hasNotSplitYet, hasSplitSince } from '../../state/other-splits.ts';
+import { mayReadInRestore, RESTORE_UNFINISHED } from '../../state/restore-gate.ts';
 import type { LogTime, QueryTime } from '../../state/state-machine.ts';
 import { COLD, isWarm } from '../../storage/cold-read.ts';
 import type { Prefetcher } from '../../storage/prefetcher.ts';
@@ -364,10 +365,13 @@ export class ReadQueue {
   }
 
   /**
-   * An intent may have committed already, so only an `eventual` read, which has no floor, may return what it replaces.
+   * A restore refuses reads of every level. An intent may have committed already, so only an `eventual` read, which has
+   * no floor, may return what it replaces.
    */
   #blockedReply(request: ReadRequest, reply: ReadReply): GroupReply | undefined {
     const { coordination } = this.#state;
+    if (coordination?.hasExclusiveRestore === true && !mayReadInRestore(request.query))
+      return refusal(RESTORE_UNFINISHED.code, RESTORE_UNFINISHED.message);
     if (coordination === undefined || coordination.intents.size === 0) return undefined;
     if (request.type === 'local-read' && request.floor === undefined) return undefined;
     const blocked = coordination.conflictOfRead(request.query, reply);

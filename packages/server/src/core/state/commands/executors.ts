@@ -1,7 +1,7 @@
 /**
  * What each command and query does with the tables of a group. The compiler demands an entry for every type. Stateless.
  */
-import type { Answer, Command, FenceCommand, Query, Version } from '@kvorum/common';
+import type { Answer, BasicCommand, Command, FenceCommand, Query, Version } from '@kvorum/common';
 import { answerQuery, FENCE_REVISION_JUMP } from '@kvorum/common';
 import { hasRule } from '@kvorum/common/internal';
 import { resultName } from '../idempotency/result-records.ts';
@@ -20,6 +20,7 @@ import { commit, prepare } from './transaction.ts';
 import { grant, link, list, renew, revoke } from './lease-commands.ts';
 import { claimLock, listLocks, lockState } from './lock-commands.ts';
 import { FOREIGN_PAGES, mayUsePages } from '../page-rights.ts';
+import { mayRunInRestore, RESTORE_UNFINISHED } from '../restore-gate.ts';
 import type { ApplyContext, Execution, QueryTime } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
 import type { Tables } from '../tables.ts';
@@ -44,7 +45,8 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
   cas: { ...onKey, run: ({ keys }, command, revision, context) => setKey(keys, command, revision, context) },
   'cas-version': {
     ...onKey,
-    run: ({ keys }, command, revision, context) => compareVersion(keys, command, revision, context),
+    run: (tables, command, revision, context) =>
+      refusalOfRestore(tables, command, context) ?? compareVersion(tables.keys, command, revision, context),
   },
   delete: { ...onKey, run: ({ keys }, command, revision, context) => updateKey(keys, command, revision, context) },
   add: { ...onKey, run: ({ keys }, command, revision, context) => updateKey(keys, command, revision, context) },
@@ -147,6 +149,8 @@ export function executorOf(command: Command): Executor<Command> {
 }
 
 export function execute(tables: Tables, command: Command, revision: Version, context: ApplyContext): Execution {
+  const { restore } = tables.keys;
+  if (restore.isExclusive && !mayRunInRestore(restore, command)) return { type: 'not-executed', ...RESTORE_UNFINISHED };
   const executor = executorOf(command);
   const wanted = tables.intents.size === 0 ? undefined : executor.locks?.(tables, command, context);
   const conflict = conflictOfCommand(tables, command, wanted);
@@ -201,6 +205,20 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
       if (query.intent !== undefined) return { type: 'quota-use', uses: tables.usage.reportIntent(query.intent) };
       return { type: 'quota-use', uses: tables.usage.report(query.isExact) };
   }
+}
+
+/** Refuses the first marker of an exclusive restore if another client has written since the restore counted the keys. */
+function refusalOfRestore(
+  { keys, intents, overdue }: Tables,
+  { key, next }: Extract<BasicCommand, { type: 'cas-version' }>,
+  context: ApplyContext,
+): Execution | undefined {
+  const begins = key.length === 0 && next.length > 0 && !keys.restore.isUnfinished;
+  if (!begins || !keys.restore.beginsExclusive) return undefined;
+  if (intents.size > 0) return { type: 'not-executed', code: 'busy', message: 'a transaction is open; retry later' };
+  if (!hasKeys(keys, true)) return undefined;
+  if (overdue.hasBacklog(context)) return EXPIRY_BACKLOG;
+  return { type: 'not-executed', code: 'conflict', message: 'another client has written keys as the restore began' };
 }
 
 /** The work of a fence, which visits every lease. */

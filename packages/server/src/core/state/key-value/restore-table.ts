@@ -1,11 +1,12 @@
 /**
  * The unfinished restore of a group, under the rules that restore-marker.ts in @kvorum/common states.
  *
- * State: the marker and the keys deleted since it was set. Invariant: a restore never writes a key that exists, or that
- * has been deleted while its marker was set.
+ * State: the marker and, unless the restore is exclusive, the keys deleted since the marker was set. Invariant: a restore
+ * never writes a key that exists, or that a client has deleted while its marker was set.
  *
  * Stored form: one record outside the range of keys has the marker and the latest deleted keys. From cluster version 8,
  * earlier ones move to pages (side record 0, named by consecutive numbers), so that each record fits into a message.
+ * In place of deleted keys, an exclusive restore has the marker's own key, which is empty.
  */
 import type { CommandResult, Reader, RestoreMarker, Version, Versioned, Writer } from '@kvorum/common';
 import {
@@ -15,6 +16,7 @@ import {
   mapKeyToBytes,
   RESTORE_MARKER_KEY,
 } from '@kvorum/common';
+import { hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import type { EntryHeader } from '../batch.ts';
 import { shareIn } from '../entry-shares.ts';
@@ -42,6 +44,7 @@ interface Restore {
   /** The fencing token. */
   readonly version: Version;
   readonly marker: RestoreMarker;
+  readonly isExclusive: boolean;
   /** The deleted keys that are in no page. */
   readonly latest: string[];
 }
@@ -49,13 +52,15 @@ interface Restore {
 const restoreRecord: RecordKind<Restore> = {
   prefix: [SIDE_RECORD],
   what: (group) => `the restore marker of group ${group}`,
-  write: (writer, { version, marker, latest }) =>
-    writeNames(writer.uint(version).bytes(encodeRestoreMarker(marker)), latest),
-  read: (reader) => ({
-    version: reader.uint(),
-    marker: decodeRestoreMarker(reader.bytes(reader.remaining)),
-    latest: readNames(reader),
-  }),
+  write: (writer, { version, marker, isExclusive, latest }) =>
+    writeNames(writer.uint(version).bytes(encodeRestoreMarker(marker)), isExclusive ? [''] : latest),
+  read: (reader) => {
+    const version = reader.uint();
+    const marker = decodeRestoreMarker(reader.bytes(reader.remaining));
+    const names = readNames(reader);
+    const isExclusive = names[0] === '';
+    return { version, marker, isExclusive, latest: isExclusive ? [] : names };
+  },
 };
 
 const pageRecords: RecordKind<readonly string[]> = {
@@ -74,6 +79,8 @@ export class RestoreTable implements Table {
   #latestBytes = 0;
   /** The limit of the entry that is being applied. */
   #deletedBytesMax = DELETED_BYTES_MAX;
+  /** Whether a marker that this entry sets makes the restore exclusive. */
+  beginsExclusive = false;
 
   constructor(place: GroupStorage) {
     this.#unfinished = new SingleRecord<Restore | undefined>(place, restoreRecord, undefined);
@@ -89,10 +96,19 @@ export class RestoreTable implements Table {
 
   beginLogEntry(header: EntryHeader | undefined): void {
     this.#deletedBytesMax = shareIn(header, DELETED_BYTES_MAX);
+    this.beginsExclusive = hasRule(header, 'exclusiveRestores');
   }
 
   get isUnfinished(): boolean {
     return this.#unfinished.value !== undefined;
+  }
+
+  get isExclusive(): boolean {
+    return this.#unfinished.value?.isExclusive === true;
+  }
+
+  get isResumable(): boolean {
+    return this.#unfinished.value?.marker.resumable === true;
   }
 
   /** The marker as the value of the empty key. */
@@ -112,15 +128,15 @@ export class RestoreTable implements Table {
     const before = this.marker;
     if (expectedVersion !== (before?.version ?? 0))
       return { type: 'mismatch', version: before?.version ?? 0, value: before?.value };
-    if (next.length > 0) this.#reset({ version, marker: decodeRestoreMarker(next), latest: [] });
+    const isExclusive = this.beginsExclusive;
+    if (next.length > 0) this.#reset({ version, marker: decodeRestoreMarker(next), isExclusive, latest: [] });
     else if (before !== undefined) this.#reset(undefined);
     return { type: 'written', version };
   }
 
   /** Whether the restore may write the key, whose present record is `found`. */
   mayRestore(key: Uint8Array, found: Versioned | undefined): boolean {
-    const restore = this.#unfinished.value;
-    return found === undefined && restore?.marker.resumable === true && !this.#deleted.has(bytesToMapKey(key));
+    return found === undefined && this.isResumable && !this.#deleted.has(bytesToMapKey(key));
   }
 
   countRestored(keys: number): void {
@@ -133,7 +149,7 @@ export class RestoreTable implements Table {
 
   onRemoved(key: Uint8Array, hasExpired: boolean): void {
     const restore = this.#unfinished.value;
-    if (restore?.marker.resumable !== true) return;
+    if (restore?.marker.resumable !== true || restore.isExclusive) return;
     // Many restored keys may expire before the restore ends, which must not fail it. At worst a rerun writes them once
     // more.
     if (hasExpired && this.#pagedBytes + this.#latestBytes > this.#deletedBytesMax / 2) return;

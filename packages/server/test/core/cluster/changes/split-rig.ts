@@ -3,6 +3,7 @@ import type { Command, CommandResult, GroupId, GroupRequest, ReplyBody } from '@
 import { encodeCommands, encodeRestoreMarker, encodeUtf8, groupOfKey, RESTORE_MARKER_KEY } from '@kvorum/common';
 import { splitsOf } from '@kvorum/common/internal';
 import { expect, onTestFinished, vi } from 'vitest';
+import { beginRestoresAtVersion8 } from '@kvorum/test-support/core/old-restores';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { parseNodeStatus } from '../../../../../client/src/cluster/status/node-status.ts';
 import { planRecovery, recoveryChange } from '../../../../../client/src/cluster/status/recovery-plan.ts';
@@ -58,6 +59,7 @@ export function expectKeys(cluster: MemoryCluster, port: number): void {
 
 /** Begins a restore in the first partition. Returns the function that ends it. */
 export function markRestore(cluster: MemoryCluster): () => void {
+  beginRestoresAtVersion8();
   const swap = (expectedVersion: number, next: Uint8Array): number => {
     const result = execute(cluster, 1, [{ type: 'cas-version', key: RESTORE_MARKER_KEY, expectedVersion, next }]);
     expect(result?.type).toBe('written');

@@ -1,6 +1,7 @@
 /** The leaders' sweep of indexes, on whole nodes. */
 import { encodeRestoreMarker, NO_KEY } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { beginRestoresAtVersion8 } from '@kvorum/test-support/core/old-restores';
 import { grant, leased, revoke, step, ttl } from '@kvorum/test-support/core/rig';
 import { b } from '@kvorum/test-support/core/values';
 import { covering, MARKER, SweepRig } from './sweep-rig.ts';
@@ -248,6 +249,7 @@ describe('the sweep resumes', () => {
   });
 
   it('after a restore, during which it deletes nothing', () => {
+    beginRestoresAtVersion8();
     const rig = filled(4);
     const next = encodeRestoreMarker({ digest: '', clusterId: '', madeMs: 0, keys: 0, restored: 0, resumable: true });
     const markers = rig.everywhere({ type: 'cas-version', key: NO_KEY, expectedVersion: 0, next });
