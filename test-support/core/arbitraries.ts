@@ -543,6 +543,7 @@ const accessRequest: fc.Arbitrary<AccessRequest> = fc.oneof(
   fc.record({ type: fc.constant('create' as const), hash: text, ...grant }),
   fc.record({ type: fc.constantFrom('list' as const, 'enforce' as const, 'backup' as const) }),
   fc.record({ type: fc.constant('restore' as const), dryRun: fc.boolean(), set: tokenSet }),
+  fc.record({ type: fc.constant('replace' as const), dryRun: fc.boolean(), set: tokenSet, withdrawn: fc.array(uint) }),
   fc.record({ type: fc.constant('revoke' as const), name: text }),
   fc.record({ type: fc.constant('fetch' as const), clusterId: text, version: uint }),
 );

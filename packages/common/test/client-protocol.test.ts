@@ -71,7 +71,7 @@ describe('requests', () => {
     const request = { type: 'execute', group: 1, session: 1, floor: 0, after: 0, commands };
     fc.assert(property, { ...everyKind, examples: [[[{ id: 1, body: { type: 'group', forward: false, request } }]]] });
     const expected = [
-      'access cancel check-in clients credit group layout snapshot status create enforce fetch backup restore list revoke',
+      'access cancel check-in clients credit group layout snapshot status create enforce fetch backup restore replace list revoke',
       'execute local-read open-session read revision get gets scan ttl lock-state lock-list removals history record usage quota-use',
       'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke lease-break',
       'version exists value touch expire none keep initial-ttl past-deadline unix-deadline lease idempotent',

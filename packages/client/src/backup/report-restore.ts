@@ -14,6 +14,8 @@ interface Outcomes {
   /** The number of keys that it has left out as expired. */
   readonly expired: number;
   readonly tokens: TokenReport | undefined;
+  /** The names of an earlier restore's tokens. */
+  readonly removedTokens: readonly string[];
   readonly quotas: QuotaRestore;
   readonly settings: SettingsOutcome | undefined;
 }
@@ -21,7 +23,7 @@ interface Outcomes {
 /** Throws an `IncompleteRestoreError` for the omissions that no callback of the caller has been told of. */
 export function reportRestore(
   backup: BackupFacts,
-  { expired, tokens, quotas, settings }: Outcomes,
+  { expired, tokens, removedTokens, quotas, settings }: Outcomes,
   options: RestoreOptions & SummaryOptions,
 ): void {
   const tokenOmissions = omittedTokens(tokens);
@@ -36,7 +38,7 @@ export function reportRestore(
     missing,
     omissions,
     settings: backup.settings && settings?.restored,
-    reset: [...(settings?.reset ?? []), ...removedQuotas],
+    reset: [...(settings?.reset ?? []), ...removedQuotas, ...removedTokens.map((name) => `token ${name}`)],
     warning: settings?.warning,
   };
   reportSummary(summary, options);

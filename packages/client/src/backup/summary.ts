@@ -12,7 +12,7 @@ export interface Summary {
   readonly expired?: number | undefined;
   /** The names of the restored settings. */
   readonly settings?: readonly string[] | undefined;
-  /** The names of the settings and quotas of an earlier restore that a restore has undone. */
+  /** The names of the settings, quotas and tokens of an earlier restore that a restore has undone. */
   readonly reset?: readonly string[];
   /** All that a restore has left out without being asked to. */
   readonly omissions?: readonly RestoreOmission[];

@@ -8,6 +8,7 @@ import type { SavedMarks } from '../core/backup-blocks.ts';
 import { DEFAULT_SETTINGS } from '../core/backup-settings.ts';
 import { defaultClientTimings } from '../core/index.ts';
 import { asking } from '../core/procedures/requests.ts';
+import type { TokenRestore } from '../cluster/access/token-backup.ts';
 import { prepareTokenRestore, saveTokens } from '../cluster/access/token-backup.ts';
 import { enforceSecurity } from '../cluster/access/token-management.ts';
 import { badRequest, checkFlag, checkSignal } from '../calls/options/arguments.ts';
@@ -154,12 +155,13 @@ export async function restore(
   const backup = await openBackup(read, signal, { onEntries: (entries) => collections.add(entries) });
   options.onKind?.(backup.kind, warningOf(backup));
   if (core.layout === undefined) await context.ready(options);
-  const prepare = async () => prepareTokenRestore(await clusterContext(context, options), backup.tokens, wantsTokens);
+  const notes = await RestoreNotes.read(context, options);
+  const prepare = async () =>
+    prepareTokenRestore(await clusterContext(context, options), backup.tokens, wantsTokens, notes);
   const tokens = await retryAsync(exportRetries(settings), prepare, signal);
   core.goBeyond(backup.revision);
   if (backup.hasHiddenKeys === true) await layoutWithLog(context, 'a backup with hidden keys', { timeoutMs, signal });
   if (backup.hasMarks === true) await layoutWithLog(context, WITH_MARKS, { timeoutMs, signal });
-  const notes = await RestoreNotes.read(context, options);
   const quotas = wantsQuotas
     ? await prepareQuotaRestore(context, await clusterContext(context, options), backup.quotas ?? [], notes)
     : NO_QUOTAS;
@@ -190,7 +192,11 @@ export async function restore(
     const layout = core.layout as Layout;
     return withCommands(core, layout, { timeoutMs, signal }, (execute) => restoreBy(layout, execute));
   });
-  reportRestore(backup, { expired, tokens: await tokens.finish(), quotas, settings: outcome }, options);
+  reportRestore(
+    backup,
+    { expired, tokens: await tokens.finish(), removedTokens: tokens.removed, quotas, settings: outcome },
+    options,
+  );
   return backup.keys;
 }
 
@@ -201,11 +207,14 @@ async function abandonRestore(context: ClientContext, cluster: ClusterContext): 
   // Only an admin can undo them, and this read refuses anybody else before a key is deleted.
   if ((await RestoreNotes.read(context, options)).names.some((name) => name !== LEFT_DATABASE_1))
     await readClusterSettings(context, cluster.layout, options);
+  let tokens: TokenRestore | undefined;
   const undoSettings = async (): Promise<void> => {
     const notes = await RestoreNotes.read(context, options);
     if (notes.get(LEFT_DATABASE_1) !== undefined) await restoreRedisDatabase(context, true, notes, options);
     await restoreClusterSettings(context, DEFAULT_SETTINGS, notes, options);
     await (await prepareQuotaRestore(context, cluster, [], notes)).install?.();
+    tokens = await prepareTokenRestore(cluster, undefined, true, notes);
+    await tokens.merge();
   };
   await repeatAfterSplit(() => {
     const layout = core.layout as Layout;
@@ -215,6 +224,7 @@ async function abandonRestore(context: ClientContext, cluster: ClusterContext): 
       return abandonIn({ layout, execute, fence, undoSettings });
     });
   });
+  await tokens?.finish();
 }
 
 /** Sets saved marks for a partial restore. */

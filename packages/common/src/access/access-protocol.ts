@@ -35,7 +35,14 @@ export type AccessRequest =
   /** Reads the tokens with their hashes, and the revocations. */
   | { readonly type: 'backup' }
   /** Merges the result of `backup` into the token table. */
-  | { readonly type: 'restore'; readonly dryRun: boolean; readonly set: TokenSet };
+  | { readonly type: 'restore'; readonly dryRun: boolean; readonly set: TokenSet }
+  /** Like `restore`, but first removes the tokens with these fingerprints, and records no revocation of them. */
+  | {
+      readonly type: 'replace';
+      readonly dryRun: boolean;
+      readonly set: TokenSet;
+      readonly withdrawn: readonly number[];
+    };
 
 /** The token table after the request, without the hashes. @internal */
 export interface AccessReply {
@@ -72,13 +79,13 @@ export interface TokenMerge {
   readonly senderName: string | undefined;
 }
 
-/** The reply to `restore`. @internal */
+/** The reply to `restore` and `replace`. @internal */
 export interface TokenMergeReply extends TokenMerge {
   readonly type: 'token-merge';
   readonly version: number;
 }
 
-const accessKinds = ['create', 'list', 'revoke', 'enforce', 'fetch', 'backup', 'restore'] as const;
+const accessKinds = ['create', 'list', 'revoke', 'enforce', 'fetch', 'backup', 'restore', 'replace'] as const;
 const skipReasons = ['revoked', 'name-taken', 'maybe-revoked'] as const;
 
 export function writeAccessRequest(writer: Writer, request: AccessRequest): void {
@@ -94,7 +101,9 @@ export function writeAccessRequest(writer: Writer, request: AccessRequest): void
       writer.text(request.clusterId).uint(request.version);
       return;
     case 'restore':
+    case 'replace':
       writeTokenSet(writer.bool(request.dryRun), request.set);
+      if (request.type === 'replace') writer.list(request.withdrawn, (w, each) => w.uint(each));
       return;
     case 'list':
     case 'enforce':
@@ -114,6 +123,13 @@ export function readAccessRequest(reader: Reader): AccessRequest {
       return { type, clusterId: reader.text(64), version: reader.uint() };
     case 'restore':
       return { type, dryRun: reader.bool(), set: readTokenSet(reader) };
+    case 'replace':
+      return {
+        type,
+        dryRun: reader.bool(),
+        set: readTokenSet(reader),
+        withdrawn: reader.list(TOKENS_MAX, (r) => r.uint()),
+      };
     case 'list':
     case 'enforce':
     case 'backup':

@@ -52,6 +52,8 @@ const RULE_SINCE = {
   storedLostTime: 9,
   /** A restore begins only in an empty group, which then refuses other clients. */
   exclusiveRestores: 9,
+  /** A restore can remove the tokens of an earlier restore without revoking them for good. */
+  withdrawnTokens: 9,
 } as const;
 
 /** A layout or an entry's header. One that names no version has version 1. */

@@ -177,6 +177,21 @@ it("stores a reader's backup with status 3, unless the tokens and settings are l
   expect(await backUp('c', '--no-tokens', '--no-settings')).toMatchObject({ status: 0 });
 });
 
+it("a restore removes the tokens of an earlier restore, and keeps the cluster's own", async () => {
+  const cluster = await form('secured');
+  const admin = await cluster.connectWith(cluster.security.adminToken);
+  const names = async () => (await admin.tokens.list()).map(({ name }) => name).sort();
+  await admin.tokens.create({ name: 'own', role: 'reader' });
+  const [right, keysOnly] = [await save(admin), await save(admin, { tokens: false })];
+  for (const { bytes } of [right, keysOnly]) {
+    await restore(admin, readFileSync(FIXTURE));
+    expect(await names()).toEqual(['admin', 'operator', 'own', 'shop']);
+    await admin.deletePrefix('', { all: true });
+    await restore(admin, bytes);
+    expect(await names()).toEqual(['admin', 'own']);
+  }
+});
+
 it('restores only the keys into an open cluster, whose own backups keep their format', async () => {
   const client = await (await form('open')).connect({ timeoutMs: WAIT_MS_MAX / 2 });
   expect(await restore(client, readFileSync(FIXTURE), { restartTtls: true })).toMatchObject(omitted('not-secured'));

@@ -1,13 +1,15 @@
 /**
- * Saves and restores the access tokens as part of a backup. Stateless.
+ * Saves and restores the access tokens as part of a backup. A restore notes the tokens that it adds, and removes those
+ * that an earlier restore has added and its own backup lacks. Stateless.
  *
  * Invariant: tokens are left out only for a reason that the report names. Any other failure fails the backup or the
  * restore.
  */
-import type { Address, ReplyBody, SecurityStatus } from '@kvorum/common';
+import type { AccessRequest, Address, ReplyBody, SecurityStatus } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';
-import type { TokenSet } from '@kvorum/common/internal';
-import { revocationsOf } from '@kvorum/common/internal';
+import type { HashedToken, TokenSet } from '@kvorum/common/internal';
+import { fingerprintOf, hasRule, revocationsOf, REVOKED_TOKENS_MAX } from '@kvorum/common/internal';
+import type { RestoreNotes } from '../../history/restore-notes.ts';
 import { submitAccess } from '../changes/submit.ts';
 import type { ClusterContext } from '../status/survey.ts';
 import { ask } from '../status/survey.ts';
@@ -24,15 +26,25 @@ export interface SavedTokens {
 }
 
 export interface TokenRestore {
+  /** The names of an earlier restore's tokens, which `merge` removes. */
+  readonly removed: readonly string[];
   /** Call it once all keys are written, while the restore can still be resumed. The sender keeps its rights. */
   merge(): Promise<void>;
   /** Call it last, because it may revoke the sender's token. */
   finish(): Promise<TokenReport | undefined>;
 }
 
+/** The start of the name of a token's note, which ends with the token's fingerprint. */
+const NOTE = 'token ';
+const NO_TOKENS: TokenSet = { tokens: [], revoked: [], seeded: [] };
+
 const RISK =
   'a first admin token that the original cluster has revoked is valid here if the host folders hold its hash';
 const NOT_REQUESTED = omitted('not-requested', 'tokens and revocations were left out, as requested');
+const NOT_IN_BACKUP = omitted(
+  'not-in-backup',
+  `the backup has no tokens and no revocations; create the tokens again, and note that ${RISK}`,
+);
 
 export async function saveTokens(context: ClusterContext, isRequested: boolean): Promise<SavedTokens> {
   if (!isRequested) return { report: NOT_REQUESTED };
@@ -52,41 +64,76 @@ export async function saveTokens(context: ClusterContext, isRequested: boolean):
 /** Changes nothing. Rejects if an admin cannot restore the tokens, so that no key is written in vain. */
 export async function prepareTokenRestore(
   context: ClusterContext,
-  set: TokenSet | undefined,
+  saved: TokenSet | undefined,
   isRequested: boolean,
+  notes: RestoreNotes,
 ): Promise<TokenRestore> {
   const without = (report?: TokenReport): TokenRestore => ({
+    removed: [],
     merge: () => Promise.resolve(),
     finish: () => Promise.resolve(report),
   });
   if (!isRequested) return without(NOT_REQUESTED);
   const { mode, address } = await securityOf(context);
-  if (set === undefined) {
-    const message = `the backup has no tokens and no revocations; create the tokens again, and note that ${RISK}`;
-    return without(mode === 'open' ? undefined : omitted('not-in-backup', message));
-  }
   const ignored = "the backup's tokens and revocations were not restored";
   if (mode === 'open')
-    return without(omitted('not-secured', `${ignored}: this cluster is not secured, so anyone can use its keys`));
-  const submit = (dryRun: boolean) => submitAccess(context, { type: 'restore', dryRun, set }, 'token-merge', address);
+    return without(
+      saved && omitted('not-secured', `${ignored}: this cluster is not secured, so anyone can use its keys`),
+    );
+  const set = saved ?? NO_TOKENS;
+  const staleNotes = notes.names.filter(
+    (name) => name.startsWith(NOTE) && !set.tokens.some((token) => noteOf(token) === name),
+  );
+  if (saved === undefined && staleNotes.length === 0) return without(NOT_IN_BACKUP);
+  let present: readonly HashedToken[];
+  const stale = () => present.filter((token) => staleNotes.includes(noteOf(token)));
+  const submit = (dryRun: boolean) =>
+    submitAccess(context, mergeRequest(context, set, stale(), dryRun), 'token-merge', address);
   try {
+    present = (await submitAccess(context, { type: 'backup' }, 'token-set', address)).set.tokens;
     await submit(true);
   } catch (error) {
-    if (lacksRole(error, mode)) return without(omitted('not-admin', `${ignored}: only an admin can do that; ${RISK}`));
-    throw explain(error, 'restore');
+    if (!lacksRole(error, mode)) throw explain(error, 'restore');
+    const stay = staleNotes.length > 0 ? ', and the tokens of an earlier restore stay' : '';
+    return without(omitted('not-admin', `${ignored}${stay}: only an admin can do that; ${RISK}`));
   }
   let merged: Extract<ReplyBody, { type: 'token-merge' }> | undefined;
   return {
+    removed: stale().map(({ name }) => name),
     merge: async () => {
+      const added = set.tokens.filter(({ hash }) => !present.some((token) => token.hash === hash));
+      await Promise.all(added.map((token) => notes.set(noteOf(token), token.name)));
       merged = await submit(false);
+      await notes.delete(staleNotes);
     },
     finish: async () => {
       if (merged === undefined) throw new Error('the tokens have not been merged');
       const { version, revoked, skipped, senderName } = merged;
       await awaitSpread(context, senderName === undefined ? version : await revokeSender(context, senderName));
+      if (saved === undefined) return NOT_IN_BACKUP;
       const counts = { tokens: set.tokens.length - skipped.length, revocations: revocationsOf(set).size };
       return { status: 'restored', ...counts, revoked, skipped, ownTokenRevoked: senderName !== undefined };
     },
+  };
+}
+
+function noteOf({ hash }: HashedToken): string {
+  return `${NOTE}${fingerprintOf(hash)}`;
+}
+
+/** Until the finalize, the only way to remove the `stale` tokens is to revoke them. */
+function mergeRequest(
+  { layout }: ClusterContext,
+  set: TokenSet,
+  stale: readonly HashedToken[],
+  dryRun: boolean,
+): AccessRequest {
+  const withdrawn = stale.map(({ hash }) => fingerprintOf(hash));
+  if (hasRule(layout, 'withdrawnTokens')) return { type: 'replace', dryRun, set, withdrawn };
+  return {
+    type: 'restore',
+    dryRun,
+    set: { ...set, revoked: [...set.revoked, ...withdrawn].slice(-REVOKED_TOKENS_MAX) },
   };
 }
 

@@ -136,7 +136,7 @@ function describeChange(change: ClusterChange): string {
 function describeAccess(request: AccessRequest): string | undefined {
   if (request.type === 'enforce') return 'security enforce';
   if (request.type === 'backup') return 'backup of the tokens';
-  if (request.type === 'restore') return `${request.dryRun ? 'check before a ' : ''}restore of the tokens`;
+  if ('set' in request) return `${request.dryRun ? 'check before a ' : ''}restore of the tokens`;
   if (request.type !== 'create' && request.type !== 'revoke') return undefined;
   // A user may give the token itself in place of its name.
   const isSafe = isTokenName(request.name) && !request.name.startsWith('kvorum_');

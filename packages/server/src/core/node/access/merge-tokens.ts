@@ -6,6 +6,7 @@
  * 3. A table whose list of revocations is full may have forgotten one, so it takes no tokens.
  * 4. A revoked sender keeps its rights for `GRACE_MS`, under another name, so that it can finish its restore and then
  *    revoke that name.
+ * 5. A withdrawn token is removed like a revoked one, but the table forgets it, so a later backup can add it again.
  *
  * A restore makes a dry run, writes the keys, merges the tokens, and only then clears its markers, so a rerun repeats
  * the merge.
@@ -30,13 +31,15 @@ export function mergeTokens(
   backup: TokenSet,
   senderHash: string | undefined,
   nowMs: number,
+  withdrawn: readonly number[] = [],
 ): { readonly table: TokenTable; readonly merge: TokenMerge } | Refused {
   const revocations = new Set([...revocationsOf(backup), ...revocationsOf(table)]);
   const isRevoked = ({ hash }: HashedToken): boolean => revocations.has(fingerprintOf(hash));
   const removed = table.tokens.filter(isRevoked);
-  const tokens = table.tokens.filter((token) => !isRevoked(token));
+  const isKept = (token: HashedToken): boolean => !isRevoked(token) && !withdrawn.includes(fingerprintOf(token.hash));
+  const tokens = table.tokens.filter(isKept);
   const hashes = new Set(tokens.map(({ hash }) => hash));
-  const sender = removed.find(({ hash }) => hash === senderHash);
+  const sender = table.tokens.find((token) => token.hash === senderHash && !isKept(token));
   const lingering = sender && withGrace(sender, nowMs);
   if (lingering !== undefined) tokens.push(lingering);
   const names = new Set(tokens.map(({ name }) => name));
@@ -68,7 +71,8 @@ export function mergeTokens(
   // A skipped initial admin token would count as revoked if it were listed.
   const present = new Set([...hashes].map(fingerprintOf));
   const seeds = backup.seeded.filter((each) => revocations.has(each) || present.has(each));
-  const seeded = [...new Set([...table.seeded, ...seeds])].slice(0, SEEDED_TOKENS_MAX);
+  const ownSeeds = table.seeded.filter((each) => !withdrawn.includes(each));
+  const seeded = [...new Set([...ownSeeds, ...seeds])].slice(0, SEEDED_TOKENS_MAX);
   const merged = { ...table, tokens, revoked, seeded };
   return {
     table: equalBytes(encodeTable(merged), encodeTable(table)) ? table : merged,

@@ -63,6 +63,7 @@ const accessRanks: Readonly<Record<AccessRequest['type'], Rank>> = {
   fetch: 'node',
   backup: 'admin',
   restore: 'admin',
+  replace: 'admin',
 };
 
 const requestRules: Rules<RequestBody> = {

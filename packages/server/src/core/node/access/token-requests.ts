@@ -51,7 +51,7 @@ export class TokenRequests {
     const member = local.groups;
     if (member?.isNamed !== true) return reply(NOT_A_MEMBER);
     if (request.type === 'fetch') return reply(this.#fetch(request));
-    if (request.type === 'restore') return this.#restore(member, request, sender, authorize, reply);
+    if ('set' in request) return this.#restore(member, request, sender, authorize, reply);
     store.update(
       member,
       (table) => authorize() ?? this.#edit(table, request, member),
@@ -66,7 +66,7 @@ export class TokenRequests {
 
   #edit(
     table: TokenTable,
-    request: Exclude<AccessRequest, { type: 'fetch' | 'restore' }>,
+    request: Exclude<AccessRequest, { type: 'fetch' | 'restore' | 'replace' }>,
     member: Member,
   ): TokenTable | Refused {
     switch (request.type) {
@@ -93,11 +93,13 @@ export class TokenRequests {
 
   #restore(
     member: Member,
-    { set, dryRun }: RequestOf<'restore'>,
+    request: RequestOf<'restore' | 'replace'>,
     sender: Credential,
     authorize: () => Refused | undefined,
     reply: (body: ReplyBody) => void,
   ): void {
+    const { set, dryRun } = request;
+    const withdrawn = request.type === 'replace' ? request.withdrawn : [];
     for (const token of set.tokens) {
       const problem = tokenProblem(token, this.#settings.limits.keyBytesMax);
       if (problem !== undefined) return reply(refusal('bad-request', `the token ${token.name} is invalid: ${problem}`));
@@ -106,7 +108,7 @@ export class TokenRequests {
     const senderHash = sender.type === 'token' ? sender.hash : undefined;
     let merge: TokenMerge;
     const edit = (table: TokenTable): TokenTable | Refused => {
-      const result = authorize() ?? mergeTokens(table, set, senderHash, Math.floor(this.#clock.wallMs()));
+      const result = authorize() ?? mergeTokens(table, set, senderHash, Math.floor(this.#clock.wallMs()), withdrawn);
       if ('code' in result) return result;
       merge = result.merge;
       return dryRun ? table : result.table;
