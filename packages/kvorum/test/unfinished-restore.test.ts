@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import { verifyBackup } from '@kvorum/client';
 import { REDIS_DATABASE_1_KEY } from '@kvorum/common/internal';
 import { expect, it } from 'vitest';
 import { start } from '@kvorum/test-support/cli/cluster-session';
@@ -16,7 +17,7 @@ const REFUSAL = {
 
 const usersOf = (client) => client.bucket('users', { indexes: { email: { key: (user) => user.email, unique: true } } });
 
-/** Returns a cluster whose restore has stopped after its first page of keys. */
+/** Returns a cluster whose restore has stopped just after its last key. */
 async function interrupted(partitions, prepare = (_target) => undefined) {
   const [source, target] = await Promise.all([startRig(1), startRig(partitions)]);
   await source.client.cluster.setHistory({ exclude: ['secrets/'] });
@@ -29,8 +30,9 @@ async function interrupted(partitions, prepare = (_target) => undefined) {
   ]);
   const file = await source.backUp();
   await prepare(target);
+  const { keys } = await verifyBackup(file);
   const stop = new AbortController();
-  const options = { signal: stop.signal, onProgress: () => stop.abort() };
+  const options = { signal: stop.signal, onProgress: (done) => done === keys && stop.abort() };
   await expect(target.client.restore(() => Readable.from([readFileSync(file)]), options)).rejects.toThrow('again');
   return { ...target, file };
 }
