@@ -51,7 +51,7 @@ export interface BackupTokenOptions extends BackupOptions {
    * Whether to include the tokens and revocations, which needs the role `admin` or a node certificate. Default: true.
    */
   readonly tokens?: boolean | undefined;
-  /** Whether to include the settings of the history and keyspace events, which needs the role `admin`. Default: true. */
+  /** Whether to include the settings of the history and keyspace events, which needs an admin. Default: true. */
   readonly settings?: boolean | undefined;
   /**
    * Called once, near the end, with what was done about tokens, unless neither the cluster nor the backup has any.

@@ -1,7 +1,7 @@
 /**
  * What restores have set in this cluster, so that a later restore can tell those values from the operator's. Each note
- * is a temporary hidden key, which deleting all keys leaves and no backup carries. Its name ends with that of a setting,
- * a quota or a token, and its value is a text of the restored value.
+ * is a temporary hidden key, which deleting all keys leaves and no backup carries. Its name ends with that of a
+ * setting, a quota or a token, and its value is a text of the restored value.
  *
  * State: the notes as they were read, with this object's changes.
  * Invariant: a note is written before its value is set, and deleted after the value is gone. It counts only while the

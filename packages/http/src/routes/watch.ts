@@ -78,8 +78,8 @@ export function watchRoute(settings: Settings): Route {
           let reset: OwnReset | undefined = id === RESET_ID ? 'cursor-too-long' : undefined;
           let opened = open(reset ? { start: 'state' } : { start: call.query.start, from: id });
           const isReady = await isReadyWithin(opened, timeoutMs).catch((error: unknown) => {
-            // An EventSource reaches a new cluster before or during the restore into it, and would never return after an
-            // error status.
+            // An EventSource reaches a new cluster before or during the restore into it, and would never return after
+            // an error status.
             if (!lastEventId || !(error instanceof KvorumError)) throw error;
             if (error.code === 'unavailable') return false;
             if (error.code !== 'bad-cursor') throw error;

@@ -207,7 +207,7 @@ export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
   }
 }
 
-/** Refuses the first marker of an exclusive restore if another client has written since the restore counted the keys. */
+/** Refuses the first marker of an exclusive restore if another client has written since the keys were counted. */
 function refusalOfRestore(
   { keys, intents, overdue }: Tables,
   { key, next }: Extract<BasicCommand, { type: 'cas-version' }>,

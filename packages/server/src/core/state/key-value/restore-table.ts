@@ -1,8 +1,8 @@
 /**
  * The unfinished restore of a group, under the rules that restore-marker.ts in @kvorum/common states.
  *
- * State: the marker and, unless the restore is exclusive, the keys deleted since the marker was set. Invariant: a restore
- * never writes a key that exists, or that a client has deleted while its marker was set.
+ * State: the marker and, unless the restore is exclusive, the keys deleted since the marker was set. Invariant: a
+ * restore never writes a key that exists, or that a client has deleted while its marker was set.
  *
  * Stored form: one record outside the range of keys has the marker and the latest deleted keys. From cluster version 8,
  * earlier ones move to pages (side record 0, named by consecutive numbers), so that each record fits into a message.
