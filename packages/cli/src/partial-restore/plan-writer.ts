@@ -93,7 +93,7 @@ export class PlanWriter {
       this.#noteApplied(write);
       return write;
     }
-    // An index entry follows its record, so the restore has caused this change itself. It marks each record that it writes.
+    // The restore changes index entries itself, by writing their records. It marks those, so the entries get repaired.
     const isConflict = !isEntryKey(toBytes(key));
     return isConflict ? { key, action: 'skip', reason: 'changed' } : { key, action: 'keep', reason: 'equal' };
   }

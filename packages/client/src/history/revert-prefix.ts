@@ -221,7 +221,7 @@ class PrefixRevert {
 
   async #report(outcome: Write | Skip): Promise<void> {
     const hasChanged = 'reason' in outcome && outcome.reason === 'changed';
-    // An index entry follows its record, so the revert has caused this change itself. It marks each record that it writes.
+    // The revert changes index entries itself, by writing their records. It marks those, so the entries get repaired.
     if (hasChanged && isEntryKey(outcome.key)) return;
     const [value, reason] = 'reason' in outcome ? [undefined, outcome.reason] : [outcome.target.value, undefined];
     const action = reason !== undefined ? 'skip' : value === undefined ? 'delete' : 'restore';

@@ -177,7 +177,7 @@ export class Round {
     await this.#time.pass(STEP_MS);
   }
 
-  /** Built indexes without a registration, as release 0.7 left them, get verified in the background, so the builder declares no others. */
+  /** Built indexes without a registration get verified in the background, so the builder declares no others. */
   async #build(founder: Kind): Promise<void> {
     const isMigration = founder === 'knows-email-and-team';
     this.#avoidsDuplicates = !isMigration;

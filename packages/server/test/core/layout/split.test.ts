@@ -1,7 +1,7 @@
 /** The life of a split in the layout: its refusals, its steps, and the changes that meet it. */
 import { describe, expect, it } from 'vitest';
 import type { Layout } from '@kvorum/common';
-import { decodeAll, dialectOf, readLayout } from '@kvorum/common';
+import { decodeAll, readLayout } from '@kvorum/common';
 import type { ResolvedChange } from '../../../src/core/layout/apply-change.ts';
 import { applyChange } from '../../../src/core/layout/apply-change.ts';
 import { coordinate } from '../../../src/core/layout/coordinate.ts';

@@ -1,12 +1,8 @@
 /** Whole nodes that plan, commit, cancel and finish a split. */
-import type { RequestBody } from '@kvorum/common';
-import { decodeReplies, encodeRequests } from '@kvorum/common';
-import { FakeConnection } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { expectKeys, filled, markRestore } from './split-rig.ts';
 
-const KEY = Uint8Array.of(1);
 const INTO_FOUR = { type: 'partitions', count: 4 } as const;
 
 it('splits, spreads the new partitions, and reports each step', () => {
