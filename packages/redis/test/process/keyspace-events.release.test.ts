@@ -115,6 +115,9 @@ it('keeps the setting through a restart and a restore, which disconnects the sub
   expect(await redis.next()).toBe(frame(['message', EXPIRED, 'saved']).replace('*', '>'));
   await redis.call('unsubscribe');
   const metrics = () => fetch(`http://${cluster.endpoints[0]}/metrics`).then((response) => response.text());
+  // Only the watch of the messages lasts as long as the gateway has a connection.
+  await expect.poll(metrics, { timeout: WAIT_MS_MAX }).toMatch(/^kvorum_watches(\{.*\})? 1$/m);
+  redis.socket.destroy();
   await expect.poll(metrics, { timeout: WAIT_MS_MAX }).toMatch(/^kvorum_watches(\{.*\})? 0$/m);
 });
 
