@@ -183,7 +183,7 @@ it.concurrent('keeps the credit in directories of format 11, and counts the down
     expect(await client.namespace('downtime/').leases.list()).toMatchObject([{ ttlMs: DAY_MS }]);
   };
   expect(await served(at('.'), { prepare })).toEqual(expected);
-  expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('12\n');
+  expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('11\n');
 });
 
 it.concurrent('keeps the lost time and the purge in directories of format 12', async ({ at }) => {
