@@ -11,7 +11,6 @@ const COUNT_ALLOCATIONS = ['--expose-gc', '--min-semi-space-size=256', '--max-se
 const benchmarks = {
   headline: 'independent clients, beside etcd and the limit of replication (default)',
   compare: 'CPU time per operation against other checkouts, in lockstep',
-  lone: 'lone puts, lone gets and watch events, beside etcd and other checkouts',
   everyday: 'CPU time, latency, requests and fsyncs at light load, beside etcd and Redis',
   throughput: 'rate, latency and CPU time for any combination of loads',
   coordination: 'watches, locks, transactions, TTLs and leases, beside etcd',
@@ -32,7 +31,6 @@ const benchmarks = {
   open: 'start time and idle memory of open(), beside a bare server',
   move: 'write pauses, bytes and memory while a node is added under load',
   split: 'the write pause, the rate of puts and memory while the partitions split under load',
-  pages: 'backup, count, prefix delete and more over a long link, on one partition beside twelve',
   replace: 'time and latency while a node that lost its data is replaced under load',
   recovery: 'time and memory of backups, a partial restore, a salvage and a full restore',
   security: 'throughput with TLS and tokens against an open cluster',
