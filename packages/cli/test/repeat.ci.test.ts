@@ -13,7 +13,7 @@ import { parseCommand } from '../src/command-table.ts';
 import { parseInvocation } from '../src/program.ts';
 import { checksumOf, wordsOf } from '../src/writes/write-request.ts';
 import { ValueSource } from '../src/input/value-source.ts';
-import { lineOf } from '../src/text/copyable-command.ts';
+import { lineOf } from '../src/writes/copyable-command.ts';
 import { shellWord } from '../src/text/words.ts';
 
 const { cluster, begin, run } = useCluster();

@@ -6,6 +6,7 @@ import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds, keyOfId, linkOf } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { beginRestoresAtVersion8 } from '@kvorum/test-support/core/old-restores';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
 import { OwnerlessPages } from '../src/services/page-collection/ownerless-pages.ts';
 import { PageCollector } from '../src/services/page-collection/page-collector.ts';
@@ -163,7 +164,8 @@ it('frees the pages whose owner record names an empty, oversized or hidden key',
   }
 });
 
-it('spares the pages that a restore has written before their key', async () => {
+it.each([8, 9])('spares the pages that a restore of version %i has written before their key', async (version) => {
+  if (version === 8) beginRestoresAtVersion8();
   // A RENAME leaves the pages in the partition of the old name, and a backup goes partition by partition.
   for (let number = 0; number < 12; number += 1) {
     await fill(`old/${number}`, 5);
@@ -179,7 +181,8 @@ it('spares the pages that a restore has written before their key', async () => {
       await sweep(target.client);
     }
   });
-  expect(isRestoring).toHaveResolvedWith(true);
+  // From version 9, the cluster refuses the sweeper's reads.
+  if (version === 8) expect(isRestoring).toHaveResolvedWith(true);
   isRestoring.mockRestore();
   expect([await sweep(target.client), await stored(target.client)]).toEqual([12, await stored()]);
 });

@@ -13,7 +13,7 @@ import { defineCommand, layoutOf } from '../command.ts';
 import { ownDetail, unknownOutcome } from '../explain-error.ts';
 import type { Report } from '../output/report.ts';
 import { negativeAnswer } from '../output/report.ts';
-import { copyableCommand } from '../text/copyable-command.ts';
+import { copyableCommand } from '../writes/copyable-command.ts';
 import { bytesToJson, showBytes } from '../text/show-bytes.ts';
 import { alignColumns } from '../text/table.ts';
 import { escapeControls } from '../text/terminal-text.ts';

@@ -17,7 +17,7 @@ import { connect, connectOnce } from '../command.ts';
 import { exitStatus } from '../process/exit-status.ts';
 import { ownDetail } from '../explain-error.ts';
 import { patternHint } from '../text/hints.ts';
-import { copyableCommand } from '../text/copyable-command.ts';
+import { copyableCommand } from '../writes/copyable-command.ts';
 import type { Message, Report } from '../output/report.ts';
 import { ok } from '../output/report.ts';
 import { bytesToJson, showBytes } from '../text/show-bytes.ts';

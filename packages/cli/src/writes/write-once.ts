@@ -14,7 +14,7 @@ import { connect, layoutOf } from '../command.ts';
 import { idempotencyFlag } from '../arguments/write-flags.ts';
 import { exitStatus, statusOfError } from '../process/exit-status.ts';
 import { UnknownWrite } from '../explain-error.ts';
-import { copyableCommand } from '../text/copyable-command.ts';
+import { copyableCommand } from './copyable-command.ts';
 import { UsageError } from '../text/words.ts';
 import type { WriteRequest } from './write-request.ts';
 import { checksumOf, readsInput, wordsOf } from './write-request.ts';

@@ -8,8 +8,8 @@ import { encodeUtf8 } from '@kvorum/common';
 import type { Given } from '../arguments/command-arguments.ts';
 import { idempotencyFlag } from '../arguments/write-flags.ts';
 import type { ValueSource } from '../input/value-source.ts';
-import type { CopyableWord } from '../text/copyable-command.ts';
-import { lineOf } from '../text/copyable-command.ts';
+import type { CopyableWord } from './copyable-command.ts';
+import { lineOf } from './copyable-command.ts';
 import type { Word } from '../text/words.ts';
 
 export interface WriteRequest {

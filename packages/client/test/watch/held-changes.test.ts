@@ -4,9 +4,16 @@ import { HeldChanges } from '../../src/core/watch/held-changes.ts';
 it("bounds what a client's watchers hold together", () => {
   const budget = { bytesLeft: 15_000 };
   const [one, other] = [new HeldChanges(budget), new HeldChanges(budget)];
-  const changes = [{ type: 'put', revision: 1, key: new Uint8Array(1), value: new Uint8Array(10_000) }];
-  const part = { from: 0, to: 1, changes, largeCommits: [{ first: 1, last: 2 }] };
+  const changes = [1, 2].map((revision) => ({
+    type: 'put',
+    revision,
+    key: new Uint8Array(1),
+    value: new Uint8Array(5000),
+  }));
+  const part = { from: 0, to: 2, changes, largeCommits: [{ first: 1, last: 3 }] };
+  // Above the budget, a watcher holds only the newest revision.
   expect([one, other].map((held) => held.pass(1, part).changes.length)).toEqual([0, 1]);
   one.clear();
+  other.clear();
   expect(budget.bytesLeft).toBe(15_000);
 });

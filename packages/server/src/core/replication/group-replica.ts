@@ -31,7 +31,7 @@ import type {
   ReplicaSeat,
   ReplicationProtocol,
 } from './replication-protocol.ts';
-import type { ClockReading } from './ticks/member-clock.ts';
+import type { ClockReading } from '../storage/time-stamp.ts';
 import type { Waiter } from '../messages/waiter.ts';
 import type { Cuts } from './split/cuts.ts';
 import type { TickNeed } from './ticks/ticker.ts';

@@ -10,7 +10,7 @@ import type { ChangeSink } from '../state/change-sink.ts';
 import { unwatched } from '../state/change-sink.ts';
 import type { GroupCounts } from '../support/group-limits.ts';
 import type { ReadScheduler } from './reads/read-scheduler.ts';
-import type { ClockReading } from './ticks/member-clock.ts';
+import type { ClockReading } from '../storage/time-stamp.ts';
 import type { WorkBudget } from './work-budget.ts';
 
 export interface NodeServices extends GroupCounts {

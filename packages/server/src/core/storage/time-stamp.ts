@@ -15,6 +15,9 @@ export interface TimeStamp {
   readonly wallMs: number;
 }
 
+/** A member's estimate of the present log time, and the lost time that it leaves out. */
+export type ClockReading = Pick<TimeStamp, 'logMs' | 'lostMs'>;
+
 const STAMP_FORMAT = 1;
 const PREFIX = new Writer().text('stamp').u8(STAMP_FORMAT).finish();
 

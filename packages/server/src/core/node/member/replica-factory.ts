@@ -23,7 +23,7 @@ import type { ReadScheduler } from '../../replication/reads/read-scheduler.ts';
 import type { ReplicaSet } from '../../replication/replica-set.ts';
 import { UnknownProtocol } from '../../replication/replication-protocol.ts';
 import type { Shadows } from '../../replication/split/shadows.ts';
-import type { ClockReading } from '../../replication/ticks/member-clock.ts';
+import type { ClockReading } from '../../storage/time-stamp.ts';
 import type { WorkBudget } from '../../replication/work-budget.ts';
 import type { EntryHeader } from '../../state/batch.ts';
 import { uncreditedWarning } from '../uncredited-warning.ts';

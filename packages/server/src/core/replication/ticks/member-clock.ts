@@ -22,7 +22,7 @@ import type { Effects, Entry, LogTypes, ReplicatedLog } from '@kvorum/consensus'
 import type { EntryHeader } from '../../state/batch.ts';
 import { decodeBatch, elapsedIn, isBlank } from '../../state/batch.ts';
 import type { GroupState } from '../../state/group-state.ts';
-import type { TimeStamp } from '../../storage/time-stamp.ts';
+import type { ClockReading, TimeStamp } from '../../storage/time-stamp.ts';
 import { elapsedInAll, entriesAfter } from '../log-view.ts';
 import type { LogSeat } from '../replication-protocol.ts';
 
@@ -30,9 +30,6 @@ import type { LogSeat } from '../replication-protocol.ts';
 const STEP_MS_MIN = 1000;
 /** How far a stamp may fall behind the estimate before it is renewed. The delays of entries vary by less. */
 const STAMP_LAG_MS_MAX = 20;
-
-/** A member's estimate of the present log time, and the lost time that it leaves out. */
-export type ClockReading = Pick<TimeStamp, 'logMs' | 'lostMs'>;
 
 function tellsTime({ kind, payload }: Entry): boolean {
   return kind === 'command' && !isBlank(payload);

@@ -8,7 +8,6 @@
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
 import { hasRule, isEntryKey } from '@kvorum/common/internal';
 import { overlap } from '../../storage/cold-read.ts';
-import type { Keyspace } from '../keyspace.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import type { HistoryTable } from './history-table.ts';
 import { SegmentCursor } from './segment.ts';
@@ -21,7 +20,7 @@ const LOOKUP_BYTES = 256;
 
 interface Swept {
   readonly history: HistoryTable;
-  readonly keys: Pick<Keyspace, 'get'>;
+  readonly keys: { get(key: Uint8Array): object | undefined };
 }
 
 /**

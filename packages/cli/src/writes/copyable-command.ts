@@ -5,9 +5,9 @@
  */
 import { formatAddress } from '@kvorum/common';
 import type { CommandContext } from '../command.ts';
-import { PLAIN, quoteForShell } from './shell-quoting.ts';
-import { showBytes, textOf } from './show-bytes.ts';
-import { escapeControls, hexEscapes } from './terminal-text.ts';
+import { PLAIN, quoteForShell } from '../text/shell-quoting.ts';
+import { showBytes, textOf } from '../text/show-bytes.ts';
+import { escapeControls, hexEscapes } from '../text/terminal-text.ts';
 
 /** A key or value, or a word that keeps its meaning: the name of a command or a flag, @FILE or "-". */
 export type CopyableWord = Uint8Array | string;

@@ -9,13 +9,13 @@ import type { AccessRequest, Address, ReplyBody, SecurityStatus } from '@kvorum/
 import { formatAddress, KvorumError } from '@kvorum/common';
 import type { HashedToken, TokenSet } from '@kvorum/common/internal';
 import { fingerprintOf, hasRule, revocationsOf, REVOKED_TOKENS_MAX } from '@kvorum/common/internal';
-import type { RestoreNotes } from '../../history/restore-notes.ts';
-import { submitAccess } from '../changes/submit.ts';
-import type { ClusterContext } from '../status/survey.ts';
-import { ask } from '../status/survey.ts';
-import { parseNodeStatus } from '../status/node-status.ts';
-import type { TokenReport } from './access.ts';
-import { awaitSpread } from './await-spread.ts';
+import type { RestoreNotes } from '../history/restore-notes.ts';
+import { submitAccess } from '../cluster/changes/submit.ts';
+import type { ClusterContext } from '../cluster/status/survey.ts';
+import { ask } from '../cluster/status/survey.ts';
+import { parseNodeStatus } from '../cluster/status/node-status.ts';
+import type { TokenReport } from '../cluster/access/access.ts';
+import { awaitSpread } from '../cluster/access/await-spread.ts';
 
 type Omission = Extract<TokenReport, { status: 'omitted' }>;
 
