@@ -186,6 +186,17 @@ it.concurrent('keeps the credit in directories of format 11, and counts the down
   expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('11\n');
 });
 
+it.concurrent('refuses clients until the restore in directories of format 12 is finished', async ({ at }) => {
+  extract('format-12-restoring', at('.'));
+  const prepare = async (client: Client): Promise<void> => {
+    await expect(client.count()).rejects.toThrow('restore --abandon');
+    await client.restore(() => createReadStream(at('backup')));
+  };
+  const found = await served(at('.'), { prepare });
+  expect(Object.keys(found)).toHaveLength(200);
+  expect(found[hex(Buffer.from('large-7'))]?.value).toBe('07'.repeat(64 * 1024));
+});
+
 it.concurrent('keeps the lost time and the purge in directories of format 12', async ({ at }) => {
   const expected = unpack('format-12-lost-time', at('.'));
   const survivor = new Survivor(at('n1'), new Damage());
