@@ -16,14 +16,14 @@ export const gatewayBugs = [
   mutant(
     'gateway-commit-checks-writes-only',
     'A commit checks only the versions of the keys that it writes.',
-    'Committer.commit',
+    'Committer.#commit',
     'used.concat(slackKeys)',
     'used.filter((key) => changes.some((change) => change.key === key))',
   ),
   mutant(
     'gateway-commit-trusts-absence',
     'A commit does not check the keys that were absent.',
-    'Committer.commit',
+    'Committer.#commit',
     'used.concat(slackKeys)',
     'used.filter((key) => values.get(key) !== undefined)',
   ),
