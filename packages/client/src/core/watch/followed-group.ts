@@ -5,7 +5,7 @@
  * denied having it, or has been tried in vain for `watchSearchMs`.
  */
 import type { FloorReason, GroupId, NodeId, Version, WatchProgress } from '@kvorum/common';
-import { isCaughtUp } from '@kvorum/common/internal';
+import { isCaughtUp, leaderOrder } from '@kvorum/common/internal';
 import type { WatchHost } from './watch-host.ts';
 import type { Service } from './watch-traffic.ts';
 
@@ -62,8 +62,10 @@ export class FollowedGroup {
     return this.isAccepted && this.revision !== undefined && this.failures === 0;
   }
 
+  /** The likeliest leader comes first. */
   get #members(): readonly NodeId[] {
-    return this.#host.layout()?.groups[this.group]?.members ?? [];
+    const layout = this.#host.layout();
+    return layout === undefined ? [] : leaderOrder(layout, layout.groups[this.group]?.members ?? []);
   }
 
   /** Prefers the leader, which learns of changes first; after a failure, the members take turns. */
