@@ -161,9 +161,9 @@ export async function* backupOf(
   if (isWhole) yield encodeBlock({ type: 'group', group: ALL_ATTACHMENTS_SAVED });
   const { hasSeenRestore } = settings.restoreProbe;
   if (hasSeenRestore) yield encodeBlock({ type: 'group', group: DURING_RESTORE });
+  const settingsWarning = yield* settingsSection;
   if (await retryAsync(retries(settings), settings.usesDatabase1, settings.signal))
     yield encodeBlock({ type: 'group', group: REDIS_DATABASE_1 });
-  const settingsWarning = yield* settingsSection;
   const tokens = await retryAsync(retries(settings), readTokens, settings.signal);
   yield encodeBlock({ type: 'end', groups: totals.groups, keys: totals.keys, tokens, quotas: layout.quotas });
   const warning = withRestoreWarning(obstacle && fallbackWarning(obstacle, layout), hasSeenRestore);
