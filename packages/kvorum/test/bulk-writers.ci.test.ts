@@ -4,6 +4,7 @@ import { Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { KvorumError } from '@kvorum/common';
 import { describe, expect, it } from 'vitest';
+import { beginRestoresAtVersion8 } from '@kvorum/test-support/core/old-restores';
 import { start } from '@kvorum/test-support/cli/cluster-session';
 import { entriesOf, eventually, registrationOf, verified } from '@kvorum/test-support/indexes';
 import { sampleOf } from '@kvorum/test-support/sample';
@@ -193,7 +194,8 @@ describe.each(sampleOf([1, 4], 2))('with %i partitions', (partitions) => {
     await expectMigration(client);
   });
 
-  it('a resumed restore with --restart-ttls, beside a service that calls reindex()', async () => {
+  it('a resumed restore of version 8 with --restart-ttls, beside a service that calls reindex()', async () => {
+    beginRestoresAtVersion8();
     const [source, { client }] = await Promise.all([filled(12, { ttlMs: HOUR_MS }), startRig(partitions)]);
     const file = await source.backUp();
     const { core } = client.context();

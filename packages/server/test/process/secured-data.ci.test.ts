@@ -39,5 +39,5 @@ it('a stored secured cluster reopens with its tokens, TLS enforcement, sessions 
   for await (const { key, version, value } of client.scan()) found[hex(key)] = { version, value: hex(value) };
   expect(found).toEqual(expected);
   expect((await cluster.server(0).status()).groups.map(({ sessions }) => sessions)).toEqual([0, 1, 1, 1]);
-  expect(client.layout?.clusterVersion).toBe(7);
+  expect(client.layout?.clusterVersion).toBe(8);
 });
