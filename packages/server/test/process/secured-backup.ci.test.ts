@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import type { BackupTokenOptions, Client, RestoreOptions, TokenReport } from '@kvorum/client';
 import { verifyBackup } from '@kvorum/client';
 import { expect, it } from 'vitest';
+import { start } from '@kvorum/test-support/cli/cluster-session';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import type { Mode } from '@kvorum/test-support/servers/cluster-node';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
@@ -177,7 +178,18 @@ it("stores a reader's backup with status 3, unless the tokens and settings are l
   expect(await backUp('c', '--no-tokens', '--no-settings')).toMatchObject({ status: 0 });
 });
 
-it("a restore removes the tokens of an earlier restore, and keeps the cluster's own", async () => {
+it("a reader's agent warns of what its backups lack, and keeps running", async () => {
+  const cluster = await form('secured');
+  const admin = await cluster.connectWith(cluster.security.adminToken);
+  const client = await cluster.connectWith((await admin.tokens.create({ name: 'reader', role: 'reader' })).token);
+  const agent = start(['backup', `${cluster.security.file('series')}/`, '--every', '1s'], { client });
+  await expect
+    .poll(() => agent.streams.err.split('--no-tokens').length - 1, { timeout: WAIT_MS_MAX })
+    .toBeGreaterThan(1);
+  expect(await agent.stop()).toMatchObject({ err: expect.stringContaining('--no-settings') });
+});
+
+it("a restore or its abandonment removes the tokens of an earlier restore, and keeps the cluster's own", async () => {
   const cluster = await form('secured');
   const admin = await cluster.connectWith(cluster.security.adminToken);
   const names = async () => (await admin.tokens.list()).map(({ name }) => name).sort();
@@ -190,6 +202,14 @@ it("a restore removes the tokens of an earlier restore, and keeps the cluster's 
     await restore(admin, bytes);
     expect(await names()).toEqual(['admin', 'own']);
   }
+
+  await restore(admin, readFileSync(FIXTURE));
+  await admin.deletePrefix('', { all: true });
+  const stop = new AbortController();
+  const interrupted = { restartTtls: true, signal: stop.signal, onProgress: () => stop.abort() };
+  await expect(restore(admin, readFileSync(FIXTURE), interrupted)).rejects.toThrow('again');
+  await admin.cluster.abandonRestore();
+  expect(await names()).toEqual(['admin', 'own']);
 });
 
 it('restores only the keys into an open cluster, whose own backups keep their format', async () => {
