@@ -1,6 +1,8 @@
 /** Every command that writes to a cluster, with the state that it needs and the state that it changes. */
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { expect } from 'vitest';
 import type { ChangeRequest, Client } from '@kvorum/client';
 import { formatAddress } from '@kvorum/common';
@@ -40,6 +42,11 @@ const expires = async (client: Client) => (await client.ttl('k/a'))?.expiresInMs
 const leases = async (client: Client) => (await client.leases.list()).length;
 const tokens = async (client: Client) => (await client.tokens.list()).map(({ name }) => name);
 const quotas = async (client: Client) => (await client.cluster.quotas()).map(({ keysMax }) => keysMax);
+
+/** The unfinished restore, during which the cluster shows no keys. */
+async function restoreOf(client: Client): Promise<unknown> {
+  return (await surveyCluster(client, await client.ready(), { timeoutMs: 1000 })).restore;
+}
 
 async function changes(client: Client): Promise<string[]> {
   const types: string[] = [];
@@ -181,7 +188,20 @@ export const writingCommands: Record<string, WritingCommand> = {
       await client.deletePrefix('k/');
       return ['restore', file];
     },
-    read: async (client) => [await values(client), await quotas(client)],
+    read: async (client) => (await restoreOf(client)) ?? [await values(client), await quotas(client)],
+  },
+  'restore --abandon': {
+    async prepare({ client }) {
+      const backup = await buffer(client.backup());
+      await client.deletePrefix('k/');
+      const stop = new AbortController();
+      const onProgress = (done: number) => done === KEYS.length && stop.abort();
+      await expect(client.restore(() => Readable.from([backup]), { signal: stop.signal, onProgress })).rejects.toThrow(
+        'again',
+      );
+      return ['restore', '--abandon'];
+    },
+    read: async (client) => (await restoreOf(client)) ?? values(client),
   },
   'restore --prefix': {
     async prepare({ client }, file) {
