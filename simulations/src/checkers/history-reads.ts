@@ -101,7 +101,7 @@ export function historyComplaints(
   return kept === undefined ? [] : [`history ${name}: returned ${describe(kept)}, which must be gone`];
 }
 
-/** Checks that a trim or a purge justifies a watch's reset. Any purge may, because it erases the names of keys. */
+/** Checks that a trim or a purge justifies a watch's reset. `purges` are those that concern the watch. */
 export function resetComplaints(
   { name, revision, atMs }: WatchReset,
   trims: readonly Trim[],
@@ -130,7 +130,7 @@ export function erasureComplaints(
   return kept === undefined ? [] : [`purged value: ${name} still stores ${kept}`];
 }
 
-function isPurged({ key, revision }: KeyChange, purges: readonly Purge[]): boolean {
+export function isPurged({ key, revision }: Pick<KeyChange, 'key' | 'revision'>, purges: readonly Purge[]): boolean {
   return purges.some(
     ({ start, end, revision: purgedAt }) => revision < purgedAt && key >= start && (end === undefined || key < end),
   );

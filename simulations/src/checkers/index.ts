@@ -30,7 +30,7 @@ export { sightingComplaints } from './sightings.ts';
 export type { Sighting } from './sightings.ts';
 export { fencingComplaints } from './fencing.ts';
 export type { Claim, LockHistory } from './fencing.ts';
-export { erasureComplaints, historyComplaints, resetComplaints } from './history-reads.ts';
+export { erasureComplaints, historyComplaints, isPurged, resetComplaints } from './history-reads.ts';
 export type { HistoryRead, PastChange, Purge, RecordedChange, Trim, WatchReset } from './history-reads.ts';
 export { intentComplaints } from './intent-fates.ts';
 export type { GroupIntents, IntentFate } from './intent-fates.ts';

@@ -81,6 +81,8 @@ export class GroupModel {
   claims: ModelClaim[] = [];
   leaseEnds: LeaseEnd[] = [];
   readonly #changes: ModelChange[] = [];
+  /** The keys that intents were to change. */
+  readonly #prepared: Pick<ModelChange, 'key' | 'revision'>[] = [];
   readonly credits: Credit[] = [];
   readonly #keyTimers = new Map<string, Timer>();
   /** The timers that a plain put has left behind. They expire nothing, but count against an entry's limit. */
@@ -119,6 +121,16 @@ export class GroupModel {
   /** In the order of revisions. An intent's changes have the revision of its prepare. */
   get loggedChanges(): readonly ModelChange[] {
     return this.#changes.toSorted((a, b) => a.revision - b.revision);
+  }
+
+  /** The changes whose keys a purge may have erased by this time: those of aborted intents, and of removed keys. */
+  forgettableBy(atMs: number): Pick<ModelChange, 'key' | 'revision'>[] {
+    const removals = this.loggedChanges.filter(({ type, at }) => type !== 'put' && at.proposedMs <= atMs);
+    const removedAt = new Map(removals.map(({ key, revision }) => [key, revision]));
+    return [
+      ...this.#prepared.filter(({ revision }) => this.intents.fates.get(revision) !== 'applied'),
+      ...this.#changes.filter(({ key, revision }) => revision <= (removedAt.get(key) ?? 0)),
+    ];
   }
 
   nextRevision(after = 0): Version {
@@ -218,8 +230,10 @@ export class GroupModel {
   prepare(locks: Locks, write: () => void): void {
     const [revision, logMs, { proposedMs }] = [this.#revision, this.#logMs, this.#at];
     const { origin } = this.retention;
-    for (const key of locks.exclusive)
-      if (typeof key === 'string') this.retention.add(revision, 0, key.length + 2 * INTENT_VALUE_BYTES_MAX);
+    for (const key of locks.exclusive.filter((each) => typeof each === 'string')) {
+      this.retention.add(revision, 0, key.length + 2 * INTENT_VALUE_BYTES_MAX);
+      this.#prepared.push({ key, revision });
+    }
     this.#intentTimes.set(revision, origin.wallMs);
     this.intents.add(revision, locks, () => {
       const now = [this.#revision, this.#logMs, this.#at] as const;

@@ -11,6 +11,7 @@ import {
   fencingComplaints,
   historyComplaints,
   intentComplaints,
+  isPurged,
   latenessMs,
   ownerOf,
   resetComplaints,
@@ -26,7 +27,7 @@ import type { CoordinationLoad } from '../workload/coordination/coordination-loa
 import type { GroupRead } from '../workload/coordination/history-load.ts';
 import { SECRETS } from '../workload/coordination/history-load.ts';
 import { authorOf } from '../workload/coordination/token-load.ts';
-import type { WatchLoad } from '../workload/coordination/watch-load.ts';
+import type { Selection, WatchLoad } from '../workload/coordination/watch-load.ts';
 import { selects } from '../workload/coordination/watch-load.ts';
 import { processName } from '../world/process-name.ts';
 import type { World } from '../world/world.ts';
@@ -179,10 +180,18 @@ function purgesOf({ history }: CoordinationLoad, group: number, { retention }: G
   return retention.purges.map((purge) => ({ ...purge, isAcknowledged: isAcknowledged(purge.revision) }));
 }
 
-function unjustifiedResets(load: CoordinationLoad, { resets }: WatchLoad, models: Models): string[] {
+function overlaps(selection: Selection, { start, end }: Purge): boolean {
+  return selects(selection, start) || (selection.text >= start && (end === undefined || selection.text < end));
+}
+
+/** A purge concerns a watch of other keys only if it may have erased the key of a change that the watch must read. */
+function unjustifiedResets(load: CoordinationLoad, { resets, selection }: WatchLoad, models: Models): string[] {
   return resets.flatMap((reset) => {
     const model = models.get(reset.group) as GroupModel;
-    return resetComplaints(reset, model.retention.trims, purgesOf(load, reset.group, model));
+    const unread = model.forgettableBy(reset.atMs).filter(({ revision }) => revision > reset.revision);
+    const concerns = (purge: Purge): boolean =>
+      overlaps(selection, purge) || unread.some((change) => isPurged(change, [purge]));
+    return resetComplaints(reset, model.retention.trims, purgesOf(load, reset.group, model).filter(concerns));
   });
 }
 
