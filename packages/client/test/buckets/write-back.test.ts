@@ -173,6 +173,12 @@ it.each([
     [{ sku: 'a', n: 'newer' }],
     (old) => old.map(set({ sku: 'b' })),
   ],
+  [
+    'an edited copy whose id two elements have',
+    z.array(z.object({ id: z.number(), n: z.number() })),
+    ['S', 'M'].map((size, n) => ({ id: 1, n, size })),
+    ([, second]) => [{ ...second, n: 5 }],
+  ],
   ['a field of a fallback', pair.catch({ a: 0, b: 0 }), { a: 0, b: 'newer' }, set({ a: 1 })],
   [
     'a stored field that is computed',
@@ -212,6 +218,20 @@ it.each([
     'a',
     (old) => old,
     'a',
+  ],
+  [
+    'the removal of a key that the schema lowers',
+    z.record(z.string().toLowerCase(), z.number()),
+    { Ada: 1, ada: 1, bob: 2 },
+    ({ bob }) => ({ bob }),
+    { bob: 2 },
+  ],
+  [
+    'a removal beside a required field that the schema hides',
+    pair.partial({ b: true }).transform(({ a: _a, ...rest }) => rest),
+    { a: 1, b: 2, unknown: 3 },
+    () => ({}),
+    { a: 1, unknown: 3 },
   ],
   ['the input of an instance', money, 1, () => 2, 2],
   [

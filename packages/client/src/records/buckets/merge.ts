@@ -5,7 +5,7 @@
  * 1. An untouched part keeps its stored form, and a property that the read did not show stays.
  * 2. An object that was read continues its stored form, wherever it has moved.
  * 3. Any other object continues the one at its path, unless it is nested and has another id.
- * 4. Any other element of an array continues an equal element, or else the one with its id.
+ * 4. Any other element of an array continues an equal element, or else the only other one with its id.
  * 5. An array without objects is one value.
  *
  * State: the stored form of each object that was read, and the notes for the check.
@@ -49,6 +49,8 @@ export class Merge {
   readonly value: unknown;
   readonly dates: ChangedDate[] = [];
   readonly doubtful: Doubtful[] = [];
+  /** The other properties that the read did not show, in objects from which the application has removed one. */
+  readonly hidden: Addition[] = [];
   readonly #read: ValueCopy;
   readonly #returned: ValueCopy;
   readonly #refuse: (path: Path, cause: string) => Error;
@@ -101,6 +103,7 @@ export class Merge {
     const outputOnly = Object.keys(read).filter((name) => !Object.hasOwn(stored, name) && read[name] !== undefined);
     const keptCount = outputOnly.filter((name) => Object.hasOwn(returned, name)).length;
     const mayBeRenamed = read !== base.read || keptCount < outputOnly.length;
+    const hasLostSome = Object.keys(read).some((name) => !Object.hasOwn(returned, name));
     const [first, second] = haveSameOrder(returned, read) ? [stored, returned] : [returned, stored];
     const merged: Container = {};
     for (const name of new Set([...Object.keys(first), ...Object.keys(second)])) {
@@ -109,7 +112,10 @@ export class Merge {
         if (member !== ABSENT) setMember(merged, name, member);
       } else if (Object.hasOwn(read, name)) continue;
       else if (mayBeRenamed) this.doubtful.push({ parent: path, name, value: stored[name], isNeeded: keptCount > 0 });
-      else setMember(merged, name, stored[name]);
+      else {
+        setMember(merged, name, stored[name]);
+        if (hasLostSome) this.hidden.push({ parent: path, name, value: stored[name] });
+      }
     }
     return merged;
   }
@@ -124,8 +130,9 @@ export class Merge {
       candidates.delete(undefined);
       for (const [at, element] of returned.entries()) {
         if (bases[at] !== undefined) continue;
-        const fits = (other: Base) => lost.has(other) && (!mustBeEqual || isEqual(element, shownOf(other)));
-        bases[at] = candidates.get(keyOf(element, this.#returned))?.find(fits);
+        const group = candidates.get(keyOf(element, this.#returned)) ?? [];
+        const fits = (other: Base) => (mustBeEqual ? isEqual(element, shownOf(other)) : group.length === 1);
+        bases[at] = group.find((other) => lost.has(other) && fits(other));
         lost.delete(bases[at] as Base);
       }
     };

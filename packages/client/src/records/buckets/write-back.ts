@@ -35,7 +35,8 @@ export interface Written {
 export function* writeBack(forms: ValueForms, original: Original, returned: ValueCopy): Validating<Written> {
   const refuse = (path: Path, cause: string) => refusal(forms, path, cause);
   const merge = new Merge(yield* completedValue(original), original.output, returned, refuse);
-  const written = yield* withDoubtful(forms, merge, yield* encodeMerged(forms, merge));
+  const merged = yield* withDoubtful(forms, merge, yield* encodeMerged(forms, merge));
+  const written = yield* withoutAliases(forms, merge, merged, returned.value);
   yield* verify(forms, original, merge, written, returned.value);
   const filled = filledIn(merge.value, written.output).filter(
     ({ parent, name, replacesNull }) => !replacesNull || merge.originAt([...parent, name]) !== 'stored',
@@ -107,6 +108,21 @@ function* withDoubtful(forms: ValueForms, { doubtful }: Merge, written: Written)
         `a removed property may be the schema's name for the stored ${JSON.stringify(name)}`,
       );
   return yield* reread(forms, written, bytes);
+}
+
+/** Drops the hidden properties from which a removed one comes back, as when the schema lowers the keys of a map. */
+function* withoutAliases(forms: ValueForms, merge: Merge, written: Written, returned: unknown): Validating<Written> {
+  if (merge.hidden.length === 0) return written;
+  const removedIn = (output: unknown) => differences(returned, output).filter(({ left }) => left === undefined).length;
+  const value = forms.decode(written.bytes);
+  for (const { parent, name } of merge.hidden) Reflect.deleteProperty(valueAt(value, parent) as object, name);
+  try {
+    const bare = yield* reread(forms, written, forms.encode(value));
+    if (removedIn(bare.output) >= removedIn(written.output)) return written;
+    return yield* reread(forms, bare, yield* withHarmless(forms, bare.bytes, bare.output, byField(merge.hidden)));
+  } catch {
+    return written;
+  }
 }
 
 function* reread(forms: ValueForms, earlier: Written, bytes: Uint8Array): Validating<Written> {
