@@ -34,7 +34,6 @@
  */
 import type { GroupId, PageEntry, Reader, Version } from '@kvorum/common';
 import {
-  bytesToMapKey,
   crc32,
   DecodeError,
   FRAME_BYTES_MAX,
@@ -104,12 +103,6 @@ const LOST_GROUPS_FORMAT = 5;
 const MARKS_FORMAT = 6;
 const kinds = ['begin', 'group', 'entries', 'group-end', 'end'] as const;
 export const HEAD_BYTES = 8;
-/** The first block's head, its kind, and `MAGIC` with its length. */
-export const SIGNATURE_BYTES = HEAD_BYTES + 2 + MAGIC.length;
-
-export function startsAsBackup(bytes: Uint8Array): boolean {
-  return bytesToMapKey(bytes.subarray(SIGNATURE_BYTES - MAGIC.length, SIGNATURE_BYTES)) === MAGIC;
-}
 
 export function encodeBlock(block: Block): Uint8Array {
   const writer = new Writer();
