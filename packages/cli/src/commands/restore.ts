@@ -39,7 +39,7 @@ export const restore = defineCommand({
     { name: '--no-settings', summary: "ignore the backup's settings" },
     { name: '--restart-ttls', summary: 'count TTLs from now, which revives the expired keys' },
     { name: '--ttls-from-backup', summary: 'count TTLs from the backup and omit the expired keys; the default' },
-    { name: '--abandon', summary: 'without FILE: delete all data of an unfinished restore' },
+    { name: '--abandon', summary: 'without FILE: end an unfinished restore, and delete all keys' },
     ...sourceFlags,
     ...partFlags,
   ],

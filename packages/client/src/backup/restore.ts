@@ -42,7 +42,7 @@ export interface RestoreTarget {
   mergeSettings?(): Promise<void>;
 }
 
-const START_OVER = 'delete its data with "kvorum client restore --abandon"';
+const START_OVER = 'empty the cluster with "kvorum client restore --abandon"';
 
 /**
  * Returns the number of keys that it has left out as expired. After a `GroupSplitError`, a rerun under the new layout

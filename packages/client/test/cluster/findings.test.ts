@@ -59,7 +59,7 @@ it('warns of a change only while it is blocked', () => {
 
 it.each([
   [true, 'again with the same backup, or .* --abandon"'],
-  [false, '; delete its data with .* --abandon"'],
+  [false, '; empty the cluster with .* --abandon"'],
 ])('warns of an unfinished restore (resumable: %s)', (resumable, remedy) => {
   const group = { group: 1, members: [1], leader: 1, leading: true, restore: { restored: 1, keys: 2, resumable } };
   expect(warningsOf({ groups: [group] })).toEqual([expect.stringMatching(`^a restore is unfinished.*${remedy}$`)]);

@@ -65,7 +65,7 @@ export function unfinishedRestoreText(restore: RestoreStatus | undefined): strin
   const rerun = restore.resumable
     ? 'if it was interrupted, run "kvorum client restore" again with the same backup, or '
     : '';
-  return `a restore is unfinished, so keys may be missing; ${rerun}delete its data with "kvorum client restore --abandon"`;
+  return `a restore is unfinished, so keys may be missing; ${rerun}empty the cluster with "kvorum client restore --abandon"`;
 }
 
 /** Finds the earliest moment that a revert accepts. Returns undefined unless every partition has reported its reach. */
