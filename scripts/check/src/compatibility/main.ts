@@ -2,7 +2,8 @@
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { print } from '../step.ts';
-import { EXPECTED_DIFFERENCES, LAST_RELEASE, LEFT_OUT } from './last-release.ts';
+import { EXPECTED_DIFFERENCES } from './differences.ts';
+import { LAST_RELEASE, LEFT_OUT } from './last-release.ts';
 import { publicTestsOf } from './public-tests.ts';
 import { writeReleaseTree } from './release-tree.ts';
 import { runTests } from './run-tests.ts';
@@ -15,7 +16,7 @@ Runs the tests of release ${LAST_RELEASE} that use only public interfaces agains
 With filters, runs only the files whose path contains one of them, such as http/test/keys.`;
 
 const ADVICE = `
-Fix each break. List a difference that is no break in scripts/check/src/compatibility/last-release.ts.
+Fix each break. List a difference that is no break in scripts/check/src/compatibility/differences.ts.
 To read a test, run: git show ${LAST_RELEASE}:FILE`;
 
 /** Returns the files to run. */

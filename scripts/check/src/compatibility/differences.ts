@@ -1,0 +1,158 @@
+/** The tests of the last release that expect a default or an interface which the changelog lists as changed. */
+import type { Difference } from './verdict.ts';
+import { differencesFor } from './verdict.ts';
+
+const replaced = differencesFor('replaced default');
+const removed = differencesFor('removed support');
+
+export const EXPECTED_DIFFERENCES: readonly Difference[] = [
+  ...replaced(
+    'A cluster refuses other clients during a restore.',
+    [
+      'cli/test/backup/places.ci.test.ts',
+      'to match object',
+      'a backup during an unfinished restore > is written, verified and restored with status 3, but is refused with --delete',
+    ],
+    [
+      'cli/test/backup/places.ci.test.ts',
+      'a restore is unfinished',
+      'a backup during an unfinished restore > is marked even if the restore begins and ends within it, and the next backup is not',
+    ],
+    [
+      'kvorum/test/process/restore-interrupted.release.test.ts',
+      'a restore is unfinished',
+      'an interrupted restore shows in status, and resumes after a crash without undoing later writes',
+    ],
+  ),
+  ...replaced(
+    'Arguments have no escapes, and get escapes only for a terminal.',
+    [
+      'cli/test/commands.test.ts',
+      'to deeply equal',
+      'text output and exit statuses > bytes that do not print are escaped, and exact with --raw',
+      '--json > prints keys and values that are not UTF-8 as base64, with an encoding field',
+    ],
+    [
+      'cli/test/script.ci.test.ts',
+      'to contain',
+      'scripts as editors save them > a bare CR in quotes stays in the value if lines end with LF',
+    ],
+    ['cli/test/script.ci.test.ts', 'to be', '-e takes several lines too'],
+  ),
+  ...replaced('An import refuses the output of scan --json.', [
+    'cli/test/transfer/commands.ci.test.ts',
+    'to deeply equal',
+    'import reads scan --json, under a prefix',
+  ]),
+  ...replaced('The JSON codecs refuse an integer that JavaScript rounds.', [
+    'client/test/buckets/bucket.test.ts',
+    'JavaScript would write',
+    'never writes the stored number 1234567890123456789 back as another',
+    'never writes the stored number -9007199254740993 back as another',
+  ]),
+  ...replaced('An update is refused if a new element may be an edited copy.', [
+    'client/test/buckets/versions.test.ts',
+    'edited copy',
+    'follows array elements, and gives a new element nothing of an old one',
+    'pairs a changed copy by its id, or else by the order and a description of its own',
+  ]),
+  ...replaced('A look-up rejects if it meets an invalid record.', [
+    'client/test/indexes/look-ups.test.ts',
+    'is invalid',
+    'with 1 partitions > pass over the invalid records of other writers, and warn',
+    'with 1 partitions > pass over an invalid record that has entries, unless the bucket asks for the error',
+    'with 4 partitions > pass over the invalid records of other writers, and warn',
+    'with 4 partitions > pass over an invalid record that has entries, unless the bucket asks for the error',
+  ]),
+  ...replaced(
+    'The redisUrl of a new store names database 1.',
+    [
+      'kvorum/test/process/open-private.ci.test.ts',
+      'to deeply equal',
+      'another user reaches neither the server, nor its Redis port, nor its files',
+    ],
+    [
+      'kvorum/test/process/open.test.ts',
+      'to be',
+      'openers share a server, which gets a Redis port on demand and ends with the last of them',
+    ],
+  ),
+  ...replaced('A subscription begins when its command arrives.', [
+    'redis/test/subscription-order.test.ts',
+    'to be',
+    'a read waits neither for another name nor for another token',
+  ]),
+  ...removed(
+    'Programs of 0.7 are refused, and a client needs cluster version 8.',
+    [
+      'client/test/connect.test.ts',
+      'cluster vers',
+      'a cluster below version 7 > serves the first call after another program has finalized it',
+    ],
+    [
+      'client/test/connect.test.ts',
+      'the server runs',
+      'invalid input and connection failures > servers of another protocol version > connect fails at once, and names both releases',
+      'invalid input and connection failures > servers of another protocol version > put and inspect fail with unsupported-version',
+    ],
+    [
+      'client/test/connect.test.ts',
+      'layout 7',
+      'status events > report the current state, then a disconnect and a reconnect, and end on close',
+    ],
+    [
+      'client/test/transactions/register-protocols.test.ts',
+      'cluster vers',
+      'refuses writes and snapshots across partitions under a register protocol',
+    ],
+  ),
+  ...replaced(
+    'Every call refuses an unknown option.',
+    [
+      'client/test/application-settings.test.ts',
+      'has no option',
+      'a client ignores the setting ttl with a warning, but a write refuses it',
+      'a client ignores the setting lock with a warning, but a write refuses it',
+      'a client refuses the setting dryRun',
+    ],
+    [
+      'client/test/idempotency-key.test.ts',
+      'cannot honour',
+      'names the calls that take a key when another one gets it, and never denies the option',
+    ],
+    [
+      'client/test/namespaces/namespace.test.ts',
+      'as its options',
+      'an error > is the same for unknown options and extra arguments',
+    ],
+    [
+      'client/test/options.test.ts',
+      'has no option',
+      'warns once of each unknown option, and lists the known ones',
+      'every method warns once of an unknown option, under its own name',
+    ],
+    [
+      'client/test/refused-options.test.ts',
+      'has no option',
+      'deletePrefix rejects a missing guard and the option lock',
+      'only warns of harmless options',
+      'accepts harmless values in shared options, but refuses unsafe values of the same options',
+      "takes the servers from a program's configuration",
+    ],
+    [
+      'kvorum/test/backup-check.test.ts',
+      'as its options',
+      'client.verify checks a backup argument, and points to verifyBackup for an unsupported one',
+    ],
+    [
+      'kvorum/test/backup-check.test.ts',
+      'has no option',
+      "client.verify and client.backup ignore an application's settings, unless one of them names a backup",
+    ],
+    [
+      'kvorum/test/backup-check.test.ts',
+      'verify() got',
+      'client.verify applies the options after a backup to its check and to the comparison of replicas',
+    ],
+  ),
+];
