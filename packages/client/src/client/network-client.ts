@@ -499,7 +499,7 @@ export class NetworkClient implements Client {
         throw badArgument('timeoutMs must be a number from 0 on', timeoutMs);
       return this.#scope.shutdown.close(timeoutMs, checkFlag('force', force) === true);
     } catch (error) {
-      return rejectInCaller(error as KvorumError, 'close');
+      return rejectInCaller(error, 'close');
     }
   }
 
