@@ -154,11 +154,11 @@ procedure('Replace a disk or a machine', 'gives the new node all data and a vote
     'db-3': HOST,
     'db-1:45678,db-2:45678,db-3:45678': cluster.endpoints.join(),
     '/var/lib/kvorum/node': lost.directory,
+    '/etc/kvorum/security': security.file(HOST),
   });
   const [program, command, ...flags] = page.nextWords();
   expect([program, command]).toEqual(['kvorum', 'server']);
-  const usualFlags = ['-p', `${lost.address.port}`, '--security-dir', security.file(HOST)];
-  const replacement = bench.startWith({ security }, ...flags, ...usualFlags);
+  const replacement = bench.startWith({ security }, ...flags, '-p', `${lost.address.port}`);
   await until('healthy replacement', WAIT_MS_MAX, () => replacement.healthy());
   await page.run(cluster);
   // From here on, each quorum needs the new node.
