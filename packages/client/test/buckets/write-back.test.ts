@@ -38,6 +38,34 @@ const writes = {
     const { value } = await bucket.get('k');
     return client.atomic().in(bucket).check('k', { value }).put('k', change(value), options).commit();
   },
+  'atomic by the version of the full key': async (bucket, change, options) => {
+    const { value, version } = await bucket.get('k');
+    const atomic = client.atomic().check(`${bucket.name}/k`, { version });
+    return atomic.in(bucket).put('k', change(value), options).commit();
+  },
+  'atomic by the bytes of the full key': async (bucket, change, options) => {
+    const atomic = client.atomic();
+    const view = atomic.in(bucket);
+    atomic.check(`${bucket.name}/k`, { value: (await client.get(`${bucket.name}/k`)).value });
+    return view.put('k', change((await bucket.get('k')).value), options).commit();
+  },
+  'atomic by the stored form': async (bucket, change, options) => {
+    const atomic = client
+      .atomic()
+      .in(bucket.raw)
+      .check('k', { value: (await bucket.raw.get('k')).value });
+    return atomic
+      .in(bucket)
+      .put('k', change((await bucket.get('k')).value), options)
+      .commit();
+  },
+  'transaction that reads the full key': async (bucket, change, options) => {
+    const { value } = await bucket.get('k');
+    return client.transaction(async (tx) => {
+      await tx.get(`${bucket.name}/k`);
+      tx.in(bucket).put('k', change(value), options);
+    });
+  },
 };
 
 const cents = z.number().transform((euros) => euros * 100);
@@ -126,6 +154,36 @@ it('merges a put that precedes its check, and one that follows several reads', a
     first.lines[0].n = 2;
   });
   expect(await stored()).toEqual({ price: 5, lines: [{ n: 1, note: 'a' }] });
+});
+
+it("merges a put that precedes the check of its full key in a namespace, and reports that check's failure", async () => {
+  const shop = client.namespace(`${randomUUID()}/`);
+  const bucket = shop.bucket('items', { schema: z.object({ price: cents }) });
+  const { version } = await bucket.put('k', { price: 3 });
+  for (const applied of [true, false]) {
+    const atomic = shop.atomic();
+    atomic.in(bucket).put('k', { price: 300 });
+    expect(await atomic.check('items/k', { version }).commit()).toMatchObject({ applied });
+    expect((await bucket.raw.get('k')).value).toEqual({ price: 3 });
+  }
+});
+
+it('makes a new record after a delete of the full key', async () => {
+  const replacements = [
+    (bucket, version) =>
+      client.atomic().delete(`${bucket.name}/k`).in(bucket).check('k', { version }).put('k', { price: 6 }).commit(),
+    (bucket) =>
+      client.transaction(async (tx) => {
+        await Promise.all([tx.in(bucket).get('k'), tx.get(`${bucket.name}/k`)]);
+        tx.delete(`${bucket.name}/k`);
+        tx.in(bucket).put('k', { price: 6 });
+      }),
+  ];
+  for (const replace of replacements) {
+    const { bucket, stored } = await recordOf({ schema: z.object({ price: cents }) }, { price: 5, note: 'old' });
+    await replace(bucket, (await bucket.get('k')).version);
+    expect(await stored()).toEqual({ price: 6 });
+  }
 });
 
 class Money {

@@ -93,13 +93,11 @@ export class Condition {
     const { expected } = this;
     const bytes = stored.value;
     if (!(expected instanceof GivenValue) && expected !== stored.version) return undefined;
-    const entry = await this.#format.entryOrError(this.#key, { ...stored, value: new Uint8Array(bytes) });
-    const isValid = !(entry instanceof InvalidValueError);
-    const read = new RecordRead(this.#format, this.#key, stored, isValid ? entry : undefined);
+    const { read, entry } = await readRecord(this.#format, this.#key, stored);
     const holds =
       !(expected instanceof GivenValue) ||
       equalBytes(expected.bytes, bytes) ||
-      (isValid && (await readsAs(this.#format.formsOf(this.#key), expected, bytes, entry.value).catch(() => false)));
+      (entry && (await readsAs(this.#format.formsOf(this.#key), expected, bytes, entry.value).catch(() => false)));
     return holds ? { holds, bytes, read } : undefined;
   }
 }
@@ -123,6 +121,18 @@ export class CheckedPut {
     this.needsRead = format.readsOutput || !(typeof value === 'string' || value instanceof Uint8Array);
   }
 
+  /** Returns the condition of a version that was checked without this put's schema. */
+  conditionOn(version: Version): Condition {
+    return new Condition(this.#format, this.#key, version);
+  }
+
+  /** Returns the finding for bytes that were read or checked without this put's schema. */
+  async findingIn(stored: Versioned): Promise<Finding | undefined> {
+    if (!this.needsRead) return undefined;
+    const { read } = await readRecord(this.#format, this.#key, stored);
+    return { holds: true, bytes: stored.value, read };
+  }
+
   /** Returns the bytes to send. They may be invalid if the condition has failed. */
   async bytesAfter(finding: Finding | undefined): Promise<Uint8Array> {
     const { copy, error } = this.#value;
@@ -134,6 +144,13 @@ export class CheckedPut {
     if (error !== undefined) throw error;
     return this.#format.prepare(this.#key, this.#format.formsOf(this.#key).decode(this.given)).stored;
   }
+}
+
+/** The entry is undefined for an invalid record. */
+async function readRecord(format: BucketFormat<unknown>, key: string, stored: Versioned) {
+  const found = await format.entryOrError(key, { ...stored, value: new Uint8Array(stored.value) });
+  const entry = found instanceof InvalidValueError ? undefined : found;
+  return { entry, read: new RecordRead(format, key, stored, entry) };
 }
 
 /** Whether a record reads as the expected output, or as the expected input would, apart from parts that vary. */

@@ -50,10 +50,7 @@ export class AtomicBuilder implements Atomic {
 
   check(key: Bytes, check: Check, options?: unknown, extra?: unknown): this {
     refuseUnknownOptions("a transaction's check", options, {}, extra);
-    return this.#append(
-      this.#checks,
-      checkStep(this.#keys.key(key), check, (value) => value),
-    );
+    return this.#check(checkStep(this.#keys.key(key), check, (value) => value));
   }
 
   guard(guard: Guard, extra?: unknown): this {
@@ -73,7 +70,9 @@ export class AtomicBuilder implements Atomic {
 
   delete(key: Bytes, options?: unknown, extra?: unknown): this {
     refuseUnknownOptions("a transaction's delete", options, {}, extra);
-    return this.#append(this.#operations, { type: 'delete', key: this.#keys.key(key) });
+    const stored = this.#keys.key(key);
+    this.#records?.noteDelete(stored);
+    return this.#append(this.#operations, { type: 'delete', key: stored });
   }
 
   get(key: Bytes, options?: unknown): this {
@@ -84,7 +83,7 @@ export class AtomicBuilder implements Atomic {
   in<Output, Input>(bucket: Bucket<Output, Input>): BucketAtomic<Input | Output> {
     const format = formatOf(bucket);
     const indexes = indexesOf(bucket);
-    const records = (this.#records ??= new CheckedRecords());
+    const records = (this.#records ??= new CheckedRecords(this.#checks, this.#operations));
     const write = (key: string, operation: TransactionOperation): void => {
       this.#append(this.#operations, operation);
       if (indexes !== undefined) (this.#indexed ??= new IndexedRecords()).add(indexes, key);
@@ -97,15 +96,13 @@ export class AtomicBuilder implements Atomic {
         const given = value === undefined ? undefined : new GivenValue(format, key, value);
         const step = checkStep(fullKey, check, () => (given as GivenValue).bytes);
         const expected = step.type === 'version' ? step.version : (given ?? 0);
-        const condition = expected === 0 ? undefined : new Condition(format, key, expected);
-        this.#append(this.#checks, step);
-        if (condition !== undefined) records.noteCheck(fullKey, this.#checks.length - 1, condition);
+        this.#check(step, format.readsOutput && expected !== 0 ? new Condition(format, key, expected) : undefined);
         return scope;
       },
       put: (key, value, options, extra?: unknown) => {
         refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
         const fullKey = format.fullKey(key);
-        const checked = records.has(fullKey) ? new CheckedPut(format, key, value) : undefined;
+        const checked = records.has(keyBytes(fullKey)) ? new CheckedPut(format, key, value) : undefined;
         const { given, stored } = checked
           ? { given: checked.given, stored: checked.given }
           : format.prepare(key, value);
@@ -116,14 +113,15 @@ export class AtomicBuilder implements Atomic {
           put: checked ?? new CheckedPut(format, key, format.formsOf(key).decode(given)),
           expiry,
         });
-        records.notePut(fullKey, { at: this.#operations.length - 1, given, asChecked });
+        records.notePut(operation.key, { at: this.#operations.length - 1, given, asChecked });
         if (validation !== undefined) (this.#validations ??= []).push(validation);
         return scope;
       },
       delete: (key, options?: unknown, extra?: unknown) => {
         refuseUnknownOptions("a transaction's delete", options, {}, extra);
-        write(key, { type: 'delete', key: keyBytes(format.fullKey(key)) });
-        records.noteDelete(format.fullKey(key));
+        const stored = keyBytes(format.fullKey(key));
+        write(key, { type: 'delete', key: stored });
+        records.noteDelete(stored);
         return scope;
       },
       in: (other) => this.in(other),
@@ -156,6 +154,12 @@ export class AtomicBuilder implements Atomic {
     const convert = (verdict: Verdict, served: ServedBy): AtomicResult => this.#resultOf(verdict, served);
     if (this.#indexed === undefined) return commitIn(this.#scope, command, options, convert);
     return commitIndexed(this.#scope, this.#indexed)(command, options, convert);
+  }
+
+  #check(step: TransactionCheck, condition?: Condition): this {
+    this.#append(this.#checks, step);
+    this.#records?.noteCheck(step, this.#checks.length - 1, condition);
+    return this;
   }
 
   #append<Step>(steps: Step[], step: Step): this {

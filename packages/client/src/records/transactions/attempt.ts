@@ -2,7 +2,7 @@
  * One run of a transaction's body: its reads and its buffered writes.
  *
  * State: the first read of each key, the pending reads, the writes in order, the written records that have indexes,
- * the records read through buckets, and the phase. Invariants: a key is fetched once, so reads are
+ * the records that were read, and the phase. Invariants: a key is fetched once, so reads are
  * repeatable; every value that the body has received is in `reads`; a run succeeds only with no read pending, and no
  * write since the body returned.
  */
@@ -91,7 +91,12 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   }
 
   get(key: Bytes, options?: unknown): Promise<TransactionRead | undefined> {
-    return this.#track(async () => this.#read(this.#scope.keys.key(key), options));
+    return this.#track(async () => {
+      const storedKey = this.#scope.keys.key(key);
+      const found = await this.#read(storedKey, options);
+      if (found !== undefined) this.#records.addBytes(storedKey, found);
+      return found;
+    });
   }
 
   put(key: Bytes, value: Bytes, options?: ExpiryOptions, extra?: unknown): void {
@@ -138,7 +143,6 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
         if (!this.#admitsWrite()) return;
         refuseUnknownOptions("a transaction's delete", options, {}, extra);
         this.#bufferRecord(bucket, key, { type: 'delete', key: keyBytes(format.fullKey(key)) });
-        this.#records.forget(format.fullKey(key));
       },
       index: (name) => {
         const index = indexNamed(indexesOf<Output>(bucket), name);
@@ -282,6 +286,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     this.firstKey ??= write.key;
     this.writes.push(write);
     const name = bytesToMapKey(write.key);
+    if (write.type === 'delete') this.#records.forget(name);
     const earlier = this.#writesByKey.get(name);
     if (earlier === undefined) this.#writesByKey.set(name, [write]);
     else earlier.push(write);

@@ -1,9 +1,12 @@
 /**
- * The records whose version or value an `atomic()` checks. A check and a put of one record work like a `cas`.
+ * The records whose version or value an `atomic()` checks. A check and a put of one record work like a `cas`,
+ * whether the check stands in the put's bucket, in another one, or outside any.
  *
- * State: the conditions, the puts that replace records, and the values as the caller gave them.
+ * State: the conditions, the puts that replace records, and the values as the caller gave them. A record's
+ * name is its stored key as a map key.
  */
 import type { AtomicCommand, Expiry, TransactionCheck, TransactionOperation } from '@kvorum/common';
+import { bytesToMapKey } from '@kvorum/common';
 import type { ClientContext } from '../../calls/context.ts';
 import type { GuardOptions } from '../../calls/key-value.ts';
 import { withGivenValues } from '../../keys/writes/idempotency-key.ts';
@@ -12,10 +15,12 @@ import { GivenValue, timeLeftOf } from '../buckets/conditions.ts';
 import { expectingRejection } from './commit-indexed.ts';
 
 interface RecordCheck {
-  readonly fullKey: string;
+  readonly name: string;
   /** The check's position in the command. */
   readonly at: number;
-  readonly condition: Condition;
+  readonly check: Extract<TransactionCheck, { type: 'version' | 'value' }>;
+  /** Undefined unless the check has a schema. */
+  readonly condition: Condition | undefined;
 }
 
 export interface RecordPut {
@@ -33,23 +38,32 @@ export class CheckedRecords {
   readonly #deleted = new Set<string>();
   readonly #given = { checks: [] as Uint8Array[], operations: [] as Uint8Array[] };
 
-  noteCheck(fullKey: string, at: number, condition: Condition): void {
-    this.#checks.push({ fullKey, at, condition });
-    if (condition.expected instanceof GivenValue) this.#given.checks[at] = condition.expected.bytes;
+  /** Takes the steps so far, none of which belongs to a bucket. */
+  constructor(checks: readonly TransactionCheck[], operations: readonly TransactionOperation[]) {
+    for (const [at, check] of checks.entries()) this.noteCheck(check, at);
+    for (const { type, key } of operations) if (type === 'delete') this.noteDelete(key);
   }
 
-  notePut(fullKey: string, put: RecordPut): void {
+  noteCheck(check: TransactionCheck, at: number, condition?: Condition): void {
+    if (check.type === 'value' || (check.type === 'version' && check.version !== 0))
+      this.#checks.push({ name: bytesToMapKey(check.key), at, check, condition });
+    if (condition?.expected instanceof GivenValue) this.#given.checks[at] = condition.expected.bytes;
+  }
+
+  notePut(key: Uint8Array, put: RecordPut): void {
+    const name = bytesToMapKey(key);
     this.#given.operations[put.at] = put.given;
-    if (!this.#deleted.has(fullKey)) this.#puts.set(fullKey, [...(this.#puts.get(fullKey) ?? []), put]);
+    if (!this.#deleted.has(name)) this.#puts.set(name, [...(this.#puts.get(name) ?? []), put]);
   }
 
-  noteDelete(fullKey: string): void {
-    this.#deleted.add(fullKey);
+  noteDelete(key: Uint8Array): void {
+    this.#deleted.add(bytesToMapKey(key));
   }
 
   /** Whether a put at this point would replace a checked record. */
-  has(fullKey: string): boolean {
-    return !this.#deleted.has(fullKey) && this.#checks.some((check) => check.fullKey === fullKey);
+  has(key: Uint8Array): boolean {
+    const name = bytesToMapKey(key);
+    return !this.#deleted.has(name) && this.#checks.some((check) => check.name === name);
   }
 
   /** Reads the checked records where that is needed, and passes the completed command to `send`. */
@@ -64,11 +78,14 @@ export class CheckedRecords {
     const leftMs = timeLeftOf(context, options);
     const checks = [...command.checks];
     const operations = [...command.operations];
-    const completions = this.#checks.map(async ({ fullKey, at, condition }) => {
-      const steps = (this.#puts.get(fullKey) ?? []).map((step) => ({ position: step.at, ...step.asChecked() }));
+    const completions = this.#checks.map(async ({ name, at, check, condition }) => {
+      const steps = (this.#puts.get(name) ?? []).map((step) => ({ position: step.at, ...step.asChecked() }));
       const puts = steps.map(({ put }) => put);
-      const finding = await condition.find(context, options, puts);
-      const check = checks[at] as TransactionCheck;
+      const last = puts.at(-1);
+      const finding =
+        check.type === 'version'
+          ? await (condition ?? last?.conditionOn(check.version))?.find(context, options, puts)
+          : await (condition?.find(context, options, puts) ?? last?.findingIn({ value: check.value, version: 0 }));
       if (finding !== undefined && check.type === 'value') checks[at] = { ...check, value: finding.bytes };
       if (finding?.holds === false) options = expectingRejection(options);
       for (const { position, put, expiry } of steps) {

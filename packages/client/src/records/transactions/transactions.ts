@@ -212,8 +212,9 @@ export interface BucketTransaction<Output, Input = Output> {
    * {@link Bucket.update}. Otherwise it takes the schema's input, like {@link Bucket.put}.
    *
    * @throws An {@link InvalidValueError} at once if `value` fails the codec or a synchronous schema. An asynchronous
-   *   schema makes the transaction reject instead. It also throws this error if the transaction has read a number that
-   *   the codec rounds, and the write replaces that key or contains the rounded number.
+   *   schema, or a record that was read only outside the bucket, makes the transaction reject instead. It also throws
+   *   this error if the transaction has read a number that the codec rounds, and the write replaces that key or
+   *   contains the rounded number.
    */
   put(key: string, value: Input | Output, options?: StepOptions): void;
   /**
