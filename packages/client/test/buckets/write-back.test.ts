@@ -258,6 +258,29 @@ it.each([
   expect(await stored()).toEqual({ field: value, n: 1 });
 });
 
+const fromSeconds = (seconds) => new Date(seconds * 1000);
+it.each([
+  ['a set', z.array(z.string()).transform((all) => new Set(all)), [], (old) => old.add('a')],
+  ['a URL', z.string().transform((text) => new URL(text)), 'a:b', () => new URL('a:c')],
+  ['a split text', z.string().transform((text) => text.split(',')), 'a', (old) => [...old, 'b']],
+  ['a bigint from text', z.string().transform(BigInt), '1', () => 2n],
+  ['a date from seconds', z.number().transform(fromSeconds), 1, () => new Date(2000)],
+  ['a date from anything', z.preprocess(fromSeconds, z.date()), 1, () => new Date(2000)],
+])('names raw, and no codec, when it refuses %s', async (_, field, value, change) => {
+  const { bucket } = await recordOf({ schema: z.object({ field }) }, { field: value });
+  const updating = bucket.update('k', (old) => ({ field: change(old.field) }));
+  await expect(updating).rejects.toMatchObject(
+    refusal('invalid-value', /^(?!.*(?:codec|richJson)).*field: .*bucket\.raw/),
+  );
+});
+
+it('names richJson for a date that the schema takes only as a date', async () => {
+  const { bucket } = await recordOf({ schema: z.object({ at: z.date().optional() }) }, {});
+  await expect(bucket.update('k', set({ at: new Date(0) }))).rejects.toMatchObject(
+    refusal('invalid-value', /richJson/),
+  );
+});
+
 const epoch = new Date(0);
 it.each([
   ['a date that was changed in place', z.coerce.date(), 5, (old) => (old.setTime(7), old), 7],

@@ -70,9 +70,7 @@ function* encodeMerged(forms: ValueForms, merge: Merge): Validating<Written> {
     try {
       const bytes = forms.encode(value);
       const output = yield* outputOf(forms, bytes);
-      wrong = merge.dates.filter(
-        (each) => isConverted(each) && !isDeepStrictEqual(valueAt(output, each.path), each.date),
-      );
+      wrong = merge.dates.filter((each) => isConverted(each) && !showsDate(output, each));
       if (wrong.length === 0) return { bytes, output };
     } catch (error) {
       firstError ??= error;
@@ -81,14 +79,31 @@ function* encodeMerged(forms: ValueForms, merge: Merge): Validating<Written> {
       const isAt = (each: ChangedDate, at: string) =>
         isConverted(each) ? pathText(each.path) === at : pathText(each.path).startsWith(at);
       wrong = merge.dates.filter((each) => blamed.some((at) => isAt(each, at)));
-      if (wrong.length === 0) throw error;
+      if (wrong.length === 0) throw yield* explained(forms, value, error);
     }
     for (const each of wrong) {
       const conversion = untried.get(each)?.shift();
-      if (conversion === undefined) throw firstError;
-      value = setAt(value, each.path, conversion);
+      value = setAt(value, each.path, conversion ?? each.date);
+      if (conversion === undefined) throw yield* explained(forms, value, firstError, each);
     }
   }
+}
+
+/** Returns the refusal of a value that cannot be stored. Another codec helps only if the schema takes the value. */
+function* explained(forms: ValueForms, value: unknown, error: unknown, date?: ChangedDate): Validating<unknown> {
+  try {
+    const output = (yield forms.validate(value)).value;
+    if (date === undefined || showsDate(output, date)) return error;
+    return refusal(forms, date.path, 'the schema would read this date back as another value');
+  } catch (rejection) {
+    const { bucket, key, issues, cause } = rejection as InvalidValueError;
+    const remedy = "if the schema transforms this field, return the schema's input for it, or edit it with bucket.raw";
+    return new InvalidValueError(bucket, key, issues, undefined, cause, remedy);
+  }
+}
+
+function showsDate(output: unknown, { path, date }: ChangedDate): boolean {
+  return isDeepStrictEqual(valueAt(output, path), date);
 }
 
 function conversionsOf({ date, replaced }: ChangedDate): unknown[] {
