@@ -1,5 +1,5 @@
 /** Clearing a cache through the Redis port leaves the keys of Kvorum's own clients. */
-import { createReadStream } from 'node:fs';
+import { createReadStream, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { createKeyv } from '@keyv/redis';
 import { Redis } from 'ioredis';
@@ -39,6 +39,19 @@ test("Keyv's clear leaves the records of a new store, also after a restart", asy
   await cache.clear();
   expect([await cache.get('page'), await db.count(), databaseOf(db)]).toEqual([undefined, 1, '/1']);
   expect(await redisAt(bench, await redisOptions(db)).dbsize()).toBe(1);
+});
+
+test('a store whose first start was killed gets database 1', async () => {
+  const bench = testBench();
+  const directory = bench.directory('data');
+  const opening = openIn(bench, directory).catch(() => undefined);
+  const records = `${directory}/records`;
+  const hasJournal = () => existsSync(records) && readdirSync(records).some((name) => name.startsWith('journal-'));
+  await expect.poll(hasJournal, { interval: 1, timeout: WAIT_MS_MAX }).toBe(true);
+  process.kill(JSON.parse(readFileSync(`${directory}/LOCK`, 'utf8')).pid, 'SIGKILL');
+  await opening;
+  expect(databaseOf(await openIn(bench, directory, { redis: true }))).toBe('/1');
+  expect(existsSync(`${directory}/NEW`)).toBe(false);
 });
 
 test('a store of an earlier release keeps database 0', async () => {

@@ -18,7 +18,7 @@ import type { RunFolder } from '../adapters/storage/run-folder.ts';
 import { restrictionBehind } from '../adapters/storage/system-error.ts';
 
 /** What a first start writes before FORMAT. */
-const FIRST_FILES = /^(?:LOCK(?:\.\d+\..+)?|FORMAT\.new)$/;
+const FIRST_FILES = /^(?:LOCK(?:\.\d+\..+)?|FORMAT\.new|NEW)$/;
 /** The folders in the directory of `kvorum local`. */
 const LOCAL_FOLDERS = ['n1', 'n2'];
 

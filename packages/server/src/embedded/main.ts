@@ -13,14 +13,12 @@ import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import type { ErrorCode } from '@kvorum/common';
 import { InvalidSettings, KvorumError } from '@kvorum/common';
 import type { Ending, Report } from '@kvorum/common/internal';
-import { EMBEDDED_ADDRESS, FIRST_HOLD_DESCRIPTOR, REDIS_DATABASE_1_KEY, sendLine } from '@kvorum/common/internal';
+import { EMBEDDED_ADDRESS, FIRST_HOLD_DESCRIPTOR, sendLine } from '@kvorum/common/internal';
 import { redirectLog } from '../adapters/logs/log-output.ts';
 import { DirectoryUnusable } from '../adapters/storage/data-directory.ts';
 import { NoRoom } from '../adapters/storage/disk-room.ts';
-import { hasNodeRecords } from '../adapters/storage/format-file.ts';
 import { explainError, systemErrorOf } from '../adapters/storage/system-error.ts';
 import { CorruptRecord, UnknownFormat } from '../core/index.ts';
-import type { EmbeddedServer } from '../process/embedding.ts';
 import { embed } from '../process/embedding.ts';
 import { ignoreSignals, signalActions } from '../process/signals.ts';
 import { claimForEmbedding } from './claim.ts';
@@ -29,6 +27,7 @@ import { Holds } from './holds.ts';
 import { closeInheritedDescriptors } from './inherited-descriptors.ts';
 import { LogFile } from './log-file.ts';
 import { findLost } from './lost-files.ts';
+import { chooseDatabase1, markIfNew } from './new-store.ts';
 import { checkIsOneNode } from './one-node.ts';
 import { makeDataPrivate } from './private-files.ts';
 import { Service } from './service.ts';
@@ -51,7 +50,6 @@ const APPLICATION_SIGNALS = ['SIGINT', 'SIGUSR2'] as const;
 const CHANGE_OWNER = '; give this user every file in the directory, as with "chown -R"';
 const OTHER_TEMPORARY_FOLDER =
   'set TMPDIR (on Windows, TEMP) to another temporary folder, or pass a directory to open()';
-const FIRST_WRITE_MS = 30_000;
 const STANDARD_OUTPUT = 1;
 const OPTIONS = { 'data-dir': { type: 'string' }, temporary: { type: 'boolean' } } as const;
 
@@ -94,7 +92,7 @@ async function start(given: string, isTemporary: boolean, loadServer: () => Prom
     else void serving.then((service) => service.serve(socket, request));
   });
   const filesForOpeners = [path.join(directory.path, 'LOCK'), ...(await gate.open(directory.runFolder))];
-  const isNew = !hasNodeRecords(directory.path);
+  const isNew = markIfNew(directory.path);
   await checkIsOneNode(directory.path);
   makeDataPrivate(directory.path);
   report({ type: 'claimed' });
@@ -118,7 +116,7 @@ async function start(given: string, isTemporary: boolean, loadServer: () => Prom
       signalActions.stop('SIGTERM');
     },
     onStarted: async (server) => {
-      if (isNew) await chooseDatabase1(server);
+      if (isNew) await chooseDatabase1(server, directory.path);
       hasStarted = true;
       log.open();
       stopIfReleased();
@@ -128,12 +126,6 @@ async function start(given: string, isTemporary: boolean, loadServer: () => Prom
   });
   await loadServer();
   isLoaded = true;
-}
-
-/** Keeps the Redis clients of a new store, which may clear their whole database, away from the application's keys. */
-async function chooseDatabase1(server: EmbeddedServer): Promise<void> {
-  const client = await server.connect();
-  await client.put(REDIS_DATABASE_1_KEY, '', { timeoutMs: FIRST_WRITE_MS }).finally(() => client.close());
 }
 
 function firstHold(): Socket {
