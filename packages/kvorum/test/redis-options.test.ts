@@ -31,10 +31,13 @@ it.each([undefined, null, '', {}, 7, 'redis://:secret@db-1:6379'])('refuses the 
   expect(error).toMatchObject({ code: 'bad-request', message: expect.not.stringContaining('secret') });
 });
 
-it.each([{ prefix: 1 }, { worker: 'yes' }, { keyPrefix: 'a' }])('refuses the options %j', async (options) => {
-  const [name = ''] = Object.keys(options);
-  await expect(redisOptions(client, options as never)).rejects.toMatchObject(refusal('bad-request', name));
-});
+it.each([{ prefix: 1 }, { worker: 'yes' }, { keyPrefix: 'a' }, { ioredis: {} }, { ioredis: null }])(
+  'refuses the options %j',
+  async (options) => {
+    const [name = ''] = Object.keys(options);
+    await expect(redisOptions(client, options as never)).rejects.toMatchObject(refusal('bad-request', name));
+  },
+);
 
 it('reconnects with the current login, unless the application has set a password', () => {
   let login = { port: 1, password: 'first' };

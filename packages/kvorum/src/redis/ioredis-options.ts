@@ -1,4 +1,5 @@
 /** Turns a Redis endpoint into the options of ioredis 6. Stateless. */
+import { KvorumError } from '@kvorum/client';
 import type { RedisEndpoint } from '@kvorum/client/internal';
 import { LOOPBACK } from '@kvorum/common/internal';
 import type { RedisConnectionOptions } from './connection-options.ts';
@@ -31,6 +32,12 @@ const FAILOVER = {
 };
 
 export function ioredisOptions(endpoint: RedisEndpoint, isWorker: boolean, ioredis?: Ioredis): RedisConnectionOptions {
+  if (endpoint.type === 'cluster' && ioredis === undefined && !isWorker)
+    throw new KvorumError(
+      'unsupported',
+      'the options for a cluster need the package ioredis, which was not found; install it, or in a bundle, add ' +
+        `"import * as ioredis from 'ioredis'" and call redisOptions(db, { ioredis })`,
+    );
   const issuedPasswords = new Set<string | undefined>();
   function currentLogin(): Login {
     const login = loginOf(endpoint);

@@ -6,6 +6,7 @@ import { refuseUnknownOptions } from '@kvorum/client/internal';
 import type { OpenLocation } from '../open/open.ts';
 import { open } from '../open/open.ts';
 import type { RedisConnectionOptions } from './connection-options.ts';
+import type { Ioredis } from './installed-ioredis.ts';
 import { installedIoredis } from './installed-ioredis.ts';
 import { ioredisOptions } from './ioredis-options.ts';
 
@@ -18,10 +19,14 @@ export interface RedisUse {
   readonly prefix?: string | undefined;
   /**
    * Gives every connection a worker's behavior: its commands wait through any outage, and are resent if their reply
-   * was lost. BullMQ's `Worker` and `QueueEvents` need this only for a cluster, in a bundle that runs without the
-   * package ioredis in `node_modules`. Default: false.
+   * was lost. BullMQ's `Worker` and `QueueEvents` get that behavior anyway. Default: false.
    */
   readonly worker?: boolean | undefined;
+  /**
+   * The module from `import * as ioredis from 'ioredis'`. A bundle that runs without that package in `node_modules`
+   * needs it for a cluster. Default: the installed package.
+   */
+  readonly ioredis?: { readonly SentinelConnector: unknown } | undefined;
 }
 
 /** What every client and namespace has beside its public methods. */
@@ -35,9 +40,9 @@ type RedisSource = Namespace & { redisEndpoint(): Promise<RedisEndpoint> };
  * @param source - A client, or any location that {@link open} takes. A directory's server runs until that client is
  *   closed. Given a directory's path, it runs until the process ends.
  * @returns Options that contain a password, so keep them out of logs.
- * @throws A `KvorumError`: `unsupported` if the cluster has no Redis port or ioredis is too old, `bad-request` for a
- *   namespace without a `prefix` inside it, `unauthenticated` for a secured cluster without a token, and the errors of
- *   {@link open}.
+ * @throws A `KvorumError`: `unsupported` if the cluster has no Redis port, or ioredis is too old or not found,
+ *   `bad-request` for a namespace without a `prefix` inside it, `unauthenticated` for a secured cluster without a
+ *   token, and the errors of {@link open}.
  * @example
  * ```ts
  * const connection = await redisOptions(db);
@@ -49,13 +54,17 @@ export async function redisOptions(
   source: Namespace | OpenLocation | undefined,
   options?: RedisUse,
 ): Promise<RedisConnectionOptions> {
-  refuseUnknownOptions('redisOptions', options, { prefix: true, worker: true });
-  const { prefix = '', worker = false } = options ?? {};
+  refuseUnknownOptions('redisOptions', options, { prefix: true, worker: true, ioredis: true });
+  const { prefix = '', worker = false, ioredis = installedIoredis() } = options ?? {};
   if (typeof prefix !== 'string') throw new KvorumError('bad-request', 'the option prefix must be a string');
   if (typeof worker !== 'boolean') throw new KvorumError('bad-request', 'the option worker must be true or false');
-  const ioredis = installedIoredis();
+  if (ioredis !== undefined && typeof ioredis?.SentinelConnector !== 'function')
+    throw new KvorumError(
+      'bad-request',
+      `the option ioredis must be the module from "import * as ioredis from 'ioredis'"`,
+    );
   const endpoint = await (isClient(source) ? endpointOf(source, prefix) : endpointAt(source as OpenLocation, prefix));
-  return ioredisOptions(endpoint, worker, ioredis);
+  return ioredisOptions(endpoint, worker, ioredis as Ioredis | undefined);
 }
 
 function isClient(source: unknown): source is RedisSource {
