@@ -49,7 +49,7 @@ const EMPTY_LISTING = /^\s*\{\s*"entries"\s*:\s*\[\s*\]\s*(?:\}|,\s*"(?:folders|
  */
 const CONSUL_EXPORT = /^\[\r?\n\t\{\r?\n\t\t"key": .*\r?\n\t\t"flags": /;
 const CONSUL_VALUE = /(?<=^\t\t"value": ").+(?=",?$)/gm;
-const KEY_COMMANDS: readonly unknown[] = ['get', 'scan', 'keys', 'put', 'history', 'watch'];
+const KEY_COMMANDS: readonly unknown[] = ['get', 'scan', 'keys', 'put', 'cas', 'history', 'watch'];
 const RECORD_MEMBERS = new Set([...KEY_NAMES, ...VALUE_NAMES, ...BOOKKEEPING, ...optionalFields]);
 
 /** Chooses the reader for an input that begins with `head`. Throws a BadInput. */

@@ -42,7 +42,7 @@ export async function readEntries(
     if (head.length <= ENTRY_TEXT_MAX && head.trim() === '')
       return { format: undefined, warnings: ['the input is empty'], omissions: [], leased: 0 };
     const choice = withPlainText(chooseReader(head, options), head);
-    const decoder = new RecordDecoder(choice, sink.add, options.leasedAsPermanent);
+    const decoder = new RecordDecoder(choice, sink.add, options);
     const reader = choice.open(decoder.add);
     for (const source of [pieces, texts]) {
       for await (const text of source) {

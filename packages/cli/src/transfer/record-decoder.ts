@@ -7,7 +7,7 @@
  * Invariant: each member of a record is used, is a tool's bookkeeping, or is named in a finding.
  */
 import { pluralize } from '@kvorum/common/internal';
-import type { Format } from './options.ts';
+import type { Format, InputOptions } from './options.ts';
 import { Base64Evidence, isEncodedText, isLikelyWord, isPaddedBase64 } from './base64-evidence.ts';
 import type { Fields, Findings, Members, OnEntry } from './entry.ts';
 import { BadInput, entryOf, lostLifetimes, optionalFields, quote, quoteAll } from './entry.ts';
@@ -21,6 +21,7 @@ import {
   isOwnRecord,
   isSet,
   KEY_NAMES,
+  lacksLifetime,
   toolOf,
   USE_EXPORT,
   VALUE_NAMES,
@@ -47,6 +48,8 @@ export class RecordDecoder {
   readonly #origin: RecordOrigin;
   readonly #onEntry: OnEntry;
   readonly #leasedAsPermanent: boolean;
+  /** Whether the input is JSON whose format the user has not named. */
+  readonly #refusesReads: boolean;
   /**
    * Whether each tool's records are base64. Its first record decides, because a filter may have decoded the keys and
    * values and kept the other members.
@@ -63,10 +66,11 @@ export class RecordDecoder {
   readonly #counts = { etcd: 0, etcdValues: 0, absent: 0, nulls: 0, leased: 0, flagged: 0, changes: 0 };
   readonly #leasedNames: string[] = [];
 
-  constructor(origin: RecordOrigin, onEntry: OnEntry, leasedAsPermanent = false) {
+  constructor(origin: RecordOrigin, onEntry: OnEntry, { format, leasedAsPermanent = false }: InputOptions = {}) {
     this.#origin = origin;
     this.#onEntry = onEntry;
     this.#leasedAsPermanent = leasedAsPermanent;
+    this.#refusesReads = format === undefined && origin.plain.startsWith('json');
   }
 
   /** The number of keys that were left out because they have a lease. */
@@ -86,10 +90,6 @@ export class RecordDecoder {
     const valueName =
       VALUE_NAMES.find((name) => typeof members[name] === 'string') ?? VALUE_NAMES.find((name) => name in members);
     checkIsRecord(members, line);
-    if (members['command'] === 'scan' && this.#origin.known !== 'jsonl') {
-      const remedy = `${USE_EXPORT}, or give --format jsonl to import keys that never expire`;
-      throw new BadInput(line, `the output of "scan --json" lacks TTLs and leases; ${remedy}`);
-    }
     if (keyName === undefined) throw new BadInput(line, 'the record has no "key"');
     if (valueName === undefined && isAbsentKey(members)) {
       this.#counts.absent += 1;
@@ -105,6 +105,10 @@ export class RecordDecoder {
       const hint =
         origin === undefined && isEncodedText(key) ? '; if it is from etcd, give --format etcd to decode it' : '';
       throw new BadInput(line, `the key ${quote(key)} has no "value"${hint}`);
+    }
+    if (this.#refusesReads && tool === undefined && lacksLifetime(members)) {
+      const remedy = `${USE_EXPORT}, or give --format ${this.#origin.plain} to import the records as they are`;
+      throw new BadInput(line, `the output of a read lacks TTLs and leases, so the keys would never expire; ${remedy}`);
     }
     const fields: Fields = { key, value };
     for (const name of optionalFields) fields[name] = members[name] ?? undefined;

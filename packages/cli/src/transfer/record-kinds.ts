@@ -21,6 +21,9 @@ const OWN_NAMES = ['command', 'encoding', 'keyEncoding', 'keyBase64', 'valueBase
 /** The members that describe the source's log or the command that printed the record. No import can keep them. */
 export const BOOKKEEPING = ['command', 'found', 'version', ...ETCD_NAMES, ...CONSUL_NAMES];
 
+/** The members with which `mget` and the HTTP API list a key. */
+const READ_NAMES = [...KEY_NAMES, ...VALUE_NAMES, 'encoding', 'keyEncoding', 'found', 'version'];
+
 export const USE_EXPORT = 'use the output of "kvorum client export"';
 
 export function toolOf(members: Readonly<Record<string, unknown>>): Tool | undefined {
@@ -53,6 +56,13 @@ export function isChange(members: Members): boolean {
   const { command, type, version } = members;
   if (command === 'watch' || command === 'history') return true;
   return Boolean(version) && /^(?:put|delete|expired)$/.test(type ?? '') && ('time' in members || 'group' in members);
+}
+
+/** Whether Kvorum has printed the record without its lifetime, as every output with a version does. */
+export function lacksLifetime(members: Members): boolean {
+  if (members['command'] === 'get' || members['command'] === 'scan' || isChange(members)) return true;
+  if (!/^\d+$/.test(members['version'] ?? '')) return false;
+  return 'command' in members || Object.keys(members).every((name) => READ_NAMES.includes(name));
 }
 
 /** Throws a BadInput for an error, and for a change that is no put. */

@@ -87,10 +87,13 @@ test('text that looks like base64 survives the round trip', async () => {
   expect(await contents('copy/')).toEqual(before);
 });
 
-test('import reads get --json and mget --json', async () => {
+test('import reads get --json and mget --json, which lack TTLs, only with --format', async () => {
   await run('put a 1');
-  await pipe((await run(['get', 'a', '--json'])).out, '--prefix', 'get/');
-  const { err } = await pipe((await run(['mget', 'a', 'b', '--json'])).out, '--prefix', 'mget/');
+  const [get, mget] = [await run(['get', 'a', '--json']), await run(['mget', 'a', 'b', '--json'])];
+  for (const { out } of [get, mget])
+    expect(await pipe(out, '--prefix', 'no/')).toMatchObject({ status: 1, err: expect.stringContaining('export') });
+  await pipe(get.out, '--prefix', 'get/', '--format', 'jsonl');
+  const { err } = await pipe(mget.out, '--prefix', 'mget/', '--format', 'json');
   expect(err).toBe('left out 1 key that did not exist\n');
   expect((await run(['scan'])).out).toBe('a\t1\nget/a\t1\nmget/a\t1\n');
 });

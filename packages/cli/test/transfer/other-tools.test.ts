@@ -27,6 +27,11 @@ const marked: Record<string, Maker> = {
   "etcd's gateway": (key, value) => ({ ...etcd(key, value), create_revision: '2', mod_revision: '2', version: '1' }),
   Consul: consul,
   "Consul's HTTP API": (Key, value) => ({ LockIndex: 0, Key, Flags: 0, Value: base64(value) || null, ModifyIndex: 7 }),
+};
+const reads: Record<string, Maker> = {
+  'mget --json': (key, value) => ({ key, found: true, value, version: 3 }),
+  'cas --json': (key, value) => ({ command: 'cas', key, applied: false, value, version: 3 }),
+  'a listing': (key, value) => ({ key, value, version: 3 }),
   'get --json': (key, value) => ({ command: 'get', key, found: true, value, version: 3 }),
   'the HTTP API': (key, value) => ({ keyBase64: base64(key), valueBase64: base64(value), version: 3 }),
 };
@@ -59,6 +64,15 @@ describe.each(Object.entries(containers))('records as %s', (_, write) => {
     expect(await parse(write(records))).toMatchObject({ pairs: PAIRS, warnings: [] });
     expect(await parse(write(records.slice(0, 1)))).toMatchObject({ pairs: PAIRS.slice(0, 1), warnings: [] });
   });
+
+  test.each(Object.entries(reads))(
+    'of %s lack TTLs, and are read only with the suggested --format',
+    async (_, make) => {
+      const records = recordsOf(make);
+      expect(await afterRemedy(write(records), 'import')).toEqual(PAIRS);
+      expect(await afterRemedy(write(records.slice(0, 1)), 'import')).toEqual(PAIRS.slice(0, 1));
+    },
+  );
 
   test.each([etcd, consul])('with only key and value are decoded by the suggested --format: %#', async (make) => {
     const records = PAIRS.map(([key, value]) => make(key, value)).map(({ key, value = null }) => ({ key, value }));
@@ -116,20 +130,41 @@ const entries = recordsOf((key, value) => ({ key, value, version: 2 }));
 test.each([
   lines({ header, kvs: [name], more: true, count: 3 }, { header, kvs: [empty, price], count: 2 }),
   json({ kvs: PAIRS.map(([key, value]) => ({ key: base64(key), value: base64(value) })) }),
-  json({ entries }, null, 2),
-  lines({ entries: entries.slice(0, 1), next: 'c2hvcA' }, { entries: entries.slice(1) }),
-  json({ command: 'mget', results: entries }),
 ])('reads the complete listing %j', async (text) => {
   expect(await parse(text)).toMatchObject({ pairs: PAIRS, warnings: [], omissions: [] });
 });
 
-test.each<[string, string]>([
+test.each([
+  json({ entries }, null, 2),
+  lines({ entries: entries.slice(0, 1), next: 'c2hvcA' }, { entries: entries.slice(1) }),
+  json({ command: 'mget', results: entries }),
+])('reads the listing %j, which lacks TTLs, only with --format', async (text) => {
+  await expect(parse(text)).rejects.toThrow('lacks TTLs');
+  for (const format of ['json', 'jsonl'] as const)
+    expect(await parse(text, { format })).toMatchObject({ pairs: PAIRS, warnings: [], omissions: [] });
+});
+
+test.each([
+  { command: 'history', key: 'a', value: 'old', version: 2 },
+  { command: 'watch', event: 'put', key: 'a', value: 'old', version: 2, group: 1 },
+  { type: 'put', key: 'a', value: 'old', version: 2, group: 1, hasMore: false },
+])('reads the change %j only with --format, and warns', async (change) => {
+  await expect(parse(lines(change, change))).rejects.toThrow('lacks TTLs');
+  expect((await parse(json(change), { format: 'jsonl' })).warnings).toContainEqual(expect.stringContaining(EXPORT));
+});
+
+test.each(['key,value,version\na,1,2\n', json([{ key: 'a', value: '1', version: 2, owner: 'ada' }])])(
+  "reads an application's own version in %j",
+  async (text) => expect((await parse(text)).pairs).toEqual([['a', '1']]),
+);
+
+test.each<[string, string, Format?]>([
   [json({ header, kvs: [name], more: true, count: 3 }), 'etcd has more keys'],
-  [json({ entries, next: 'c2hvcA' }), 'the listing has more pages'],
+  [json({ entries, next: 'c2hvcA' }), 'the listing has more pages', 'json'],
   [json({ entries: [], folders: [{ prefix: 'a/' }, { prefix: 'b/' }] }), 'left out 2 folders'],
   [lines({ ...consul('a', 'text'), flags: 42 }), 'the Consul flags of 1 key'],
-])('reports an omission in %j', async (text, omission) => {
-  expect(await parse(text)).toMatchObject({ warnings: [], omissions: [expect.stringContaining(omission)] });
+])('reports an omission in %j', async (text, omission, format) => {
+  expect(await parse(text, { format })).toMatchObject({ warnings: [], omissions: [expect.stringContaining(omission)] });
 });
 
 test.each([
@@ -147,15 +182,15 @@ test.each([
   expect(await parse(text)).toMatchObject({ pairs: all.pairs.slice(1), warnings: [], omissions });
 });
 
-test.each<[string, string]>([
-  [json({ entries: [...entries, { key: 'gone', version: 0 }] }), 'left out 1 key that did not exist'],
+test.each<[string, string, Format?]>([
+  [json({ entries: [...entries, { key: 'gone', version: 0 }] }), 'left out 1 key that did not exist', 'json'],
   [json({ command: 'get', key: 'gone', found: false }), 'left out 1 key that did not exist'],
   [lines(empty), 'all values are empty'],
   [json([{ ...consul('a', 'text'), namespace: 'team' }]), 'ignored the member "namespace"'],
   [lines({ key: 'a', value: '1' }, { key: 'b', value: '2', expiresAt: 5, Value: '3' }), '"expiresAt", "Value"'],
   ['{"a":null,"b":"null"}', 'null is stored as the text "null", for 1 key'],
-])('reports what it leaves out of %j', async (text, warning) => {
-  expect((await parse(text)).warnings).toEqual([expect.stringContaining(warning)]);
+])('reports what it leaves out of %j', async (text, warning, format) => {
+  expect((await parse(text, { format })).warnings).toEqual([expect.stringContaining(warning)]);
 });
 
 test('counts an ignored lifetime as an omission', async () => {
@@ -207,7 +242,6 @@ test.each<[string | Buffer, string]>([
 
 test.each([
   ['a\tone\\x0atwo\nb\t2\n', EXPORT],
-  [json({ command: 'history', key: 'a', value: 'old', version: 2 }), EXPORT],
   [json({ command: 'count', count: 3 }), EXPORT],
   [json({ items: recordsOf(consul) }), CONSUL],
   [lines({ key: base64('shop'), value: 'Corner Bakery' }), 'the keys look like base64'],

@@ -23,7 +23,7 @@ const table = (delimiter: string) => (pairs: Pairs, end: string) => {
 const pretty = (value: unknown, end: string): string => json(value, null, 2).replaceAll('\n', end);
 
 const writers: Record<string, (pairs: Pairs, end: string) => string> = {
-  lines: (pairs, end) => pairs.map(([key, value]) => json({ key, value, version: 1 })).join(end),
+  lines: (pairs, end) => pairs.map(([key, value]) => json({ key, value })).join(end),
   indented: (pairs, end) => pairs.map(([key, value]) => pretty({ key, value }, end)).join(end),
   object: (pairs, end) => `{${pairs.map(([key, value]) => `${json(key)}: ${json(value)}`).join(`,${end}`)}}`,
   consul: (pairs, end) =>
