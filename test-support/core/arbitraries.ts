@@ -220,6 +220,7 @@ const plainCommand: fc.Arbitrary<Command> = fc.oneof(
   tagged('index-register', { key: bytes, verifies: optional(uint) }),
   tagged('index-unregister', { key: bytes, upTo: optional(uint) }),
   tagged('index-clean', { key: bytes }),
+  tagged('purge-names', { key: bytes, segment: uint, offsets: fc.array(uint, { maxLength: 3 }) }),
   tagged('purge', { key: bytes, end: optional(bytes) }),
   tagged('reserve', {
     key: bytes,

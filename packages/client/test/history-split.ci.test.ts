@@ -140,6 +140,23 @@ it('purges and changes the settings in every heir, also from a client that has t
   expect(await collect(client.history({ prefix: '' }))).toEqual([]);
 });
 
+it('forgets the deleted keys that a purge covers, and reports the others, also after two splits', async () => {
+  const { client } = await started();
+  const [deleted, kept] = [KEYS.slice(0, 12), KEYS.slice(12)];
+  await putAll(client, 'old', [...KEYS, 'other']);
+  const to = await moment();
+  await putAll(client, 'first', [...KEYS, 'other']);
+  await split(client, 2);
+  await putAll(client, 'second');
+  await split(client, 4);
+  for (const key of deleted) await client.delete(key);
+  expect((await client.cluster.purgeHistory({ prefix: 'k/' })).holders).toEqual([]);
+
+  const { restored, skippedKeys } = await client.revertPrefix('k/', { to });
+  expect([restored, skippedKeys.map(({ keyText }) => keyText).sort()]).toEqual([0, kept]);
+  expect(await client.revertPrefix('other', { to })).toMatchObject({ restored: 1, skipped: 0 });
+});
+
 it('resets the watches whose partitions change, and mirrors and waits recover', async () => {
   const { client, unaware } = await started();
   await putAll(client, 'before');

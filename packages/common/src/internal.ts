@@ -93,6 +93,7 @@ export {
   DEFAULT_HISTORY_POLICY,
   pastChangeBytes,
   pastKinds,
+  MOVED_KEYS,
   READ_HISTORY_POLICY,
   readHistoryPolicy,
   readInheritedHistory,
@@ -109,7 +110,7 @@ export type { Followed, PageRun } from './key-value/page-run.ts';
 export { pagesIn, runFor, runPagesOf, withinShare } from './key-value/page-run.ts';
 export type { DecidePartsCommand, EndPartsCommand, PartCommand } from './key-value/parts.ts';
 export { PARTS_HOME } from './key-value/parts.ts';
-export type { PurgeCommand } from './key-value/purge.ts';
+export type { PurgeCommand, PurgeNamesCommand } from './key-value/purge.ts';
 export type { RecordBackupCommand } from './key-value/record-backup.ts';
 export { BACKUP_RECORD_GROUP } from './key-value/record-backup.ts';
 export type { BackupStatus, RevertReach } from './status/status.ts';

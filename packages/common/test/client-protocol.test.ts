@@ -76,7 +76,7 @@ describe('requests', () => {
       'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke lease-break',
       'version exists value touch expire none keep initial-ttl past-deadline unix-deadline lease idempotent',
       'distributed prepare decide finish resolve forget history-set history-hold purge reserve part end-parts decide-parts',
-      'record-backup index-register index-unregister index-clean index-marks index-entry index-entries index-list',
+      'purge-names record-backup index-register index-unregister index-clean index-marks index-entry index-entries index-list',
       'absent-or-value index orphan unlisted cover mark unmark delete-entry drop-orphan relist-orphan',
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));

@@ -45,7 +45,7 @@ it.each([4, 5])('reverts and purges deleted collections after a split into %d pa
   expect(await client.revertPrefix('prefix/', { to })).toMatchObject({ restored: byPrefix.length, skipped: 0 });
   for (const key of [...byKey, ...byPrefix]) expect(await redis.call('lrange', key, 0, -1)).toBe(items);
 
-  expect(await client.revertPrefix('purged/', { to })).toMatchObject({ restored: 0, skipped: purged.length });
+  expect(await client.revertPrefix('purged/', { to })).toMatchObject({ restored: 0, skipped: 0 });
   await redis.call('del', ...byKey, ...byPrefix);
   await client.cluster.purgeHistory({ prefix: 'key/' });
   await client.cluster.purgeHistory({ prefix: 'prefix/' });

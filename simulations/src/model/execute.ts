@@ -124,6 +124,7 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
     case 'part':
     case 'end-parts':
     case 'history-hold':
+    case 'purge-names':
     case 'record-backup':
     case 'index-register':
     case 'index-unregister':

@@ -10,6 +10,7 @@ import {
   KEPT_PREFIXES_MS,
   keyAfter,
   READ_HISTORY_POLICY,
+  splitsOf,
 } from '@kvorum/common/internal';
 import { inHeirs, repeatAfterSplit } from '../calls/across-splits.ts';
 import type { Submitted } from '../core/procedures/requests.ts';
@@ -27,10 +28,12 @@ import { resultIn, textDecoder, unexpected } from '../calls/boundary/results.ts'
 import { checkSize } from '../calls/options/size.ts';
 import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import { freeDeleted } from './pages/free-deleted.ts';
+import { purgeMovedNames } from './purge-moved-names.ts';
 import { forgetRestoredFields } from './restore-notes.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
 
 const PURGED = 'the values are purged, and the nodes go on erasing them';
+const NAMES_REMAIN = 'the changes are purged, but the names of deleted keys may remain, so repeat the call';
 const DELETED_REMAIN =
   'the changes are purged, but deleted collections or index entries may remain, so repeat the call';
 
@@ -38,7 +41,7 @@ export function historyAdministration(
   context: ClientContext,
   clusterOf: (options: ClusterOptions) => Promise<ClusterContext>,
 ): HistoryAdministration {
-  return {
+  const administration: HistoryAdministration = {
     async setHistory(change, options = {}) {
       refuseUnknownOptions('cluster.setHistory', change ?? null, {
         enabled: true,
@@ -66,16 +69,26 @@ export function historyAdministration(
       // The nodes erase only what was freed before the purge. A failure to free must not keep the changes readable.
       const freeing = freeBeforePurge(context, range, options);
       await Promise.allSettled([freeing]);
-      const replies = await sendToAll(context, command, options);
+      const splits = splitsOf(await context.ready(options));
+      const purge = () => sendToAll(context, command, options);
+      let replies = await purge();
       await afterWrite(DELETED_REMAIN, () => freeing);
+      // The nodes may already have rewritten their files with those names.
+      if (range && (await afterWrite(NAMES_REMAIN, () => purgeMovedNames(context, options, range))))
+        replies = await afterWrite(NAMES_REMAIN, purge);
       const readSettings = () => sendToAll(context, READ_HISTORY_POLICY, options);
       const settings = settingsOf(range ? await afterWrite(PURGED, readSettings) : replies);
       if (waits === false) return settings;
       const revisions = new Map(replies.map(({ group, reply }) => [group, reply.served.revision]));
       const cluster = await afterWrite(PURGED, () => clusterOf(options));
-      return { ...settings, holders: await awaitErasure(cluster, revisions, options.onProgress) };
+      const holders = await awaitErasure(cluster, revisions, options.onProgress);
+      // A split during the sweep moves further keys, whose names the parent then keeps.
+      if (range && splitsOf(context.core.layout ?? cluster.layout) > splits)
+        return afterWrite(NAMES_REMAIN, () => administration.purgeHistory(options));
+      return { ...settings, holders };
     },
   };
+  return administration;
 }
 
 async function freeBeforePurge(

@@ -35,8 +35,8 @@ import type { AcquiredResult, ClaimResult, LockCommand } from './locks.ts';
 import { lockCommand, lockResults } from './locks.ts';
 import type { PartsCommand } from './parts.ts';
 import { partsCommands } from './parts.ts';
-import type { PurgeCommand } from './purge.ts';
-import { purgeCommand } from './purge.ts';
+import type { PurgeCommand, PurgeNamesCommand } from './purge.ts';
+import { purgeCommand, purgeNamesCommand } from './purge.ts';
 import type { RecordBackupCommand } from './record-backup.ts';
 import { recordBackupCommand } from './record-backup.ts';
 import type { Records, Version } from '../keys/records.ts';
@@ -60,6 +60,7 @@ export type Command =
   | HistorySetCommand
   | HistoryHoldCommand
   | PurgeCommand
+  | PurgeNamesCommand
   | RecordBackupCommand
   | ReserveCommand
   | IndexCommand;
@@ -77,6 +78,7 @@ export const commands: CommandDefinitions<Command> = {
   'history-set': historySetCommand,
   'history-hold': historyHoldCommand,
   purge: purgeCommand,
+  'purge-names': purgeNamesCommand,
   'record-backup': recordBackupCommand,
   reserve: reserveCommand,
   ...indexCommands,

@@ -58,9 +58,12 @@ export interface HistoryQuery extends Paged {
   readonly isDetailed?: true | undefined;
   /** With `isDetailed`, also asks for the deadlines and the log time. */
   readonly hasDeadlines?: true | undefined;
-  /** Asks for the keys of this descendant in place of the group's own. */
+  /** Asks for the keys of this descendant, or for `MOVED_KEYS`, in place of the group's own. */
   readonly heir?: GroupId | undefined;
 }
+
+/** The `heir` that stands for all descendants. No data group has this id. @internal */
+export const MOVED_KEYS: GroupId = 0;
 
 /** The part of a child's history that precedes its split, and that the parent stores. @internal */
 export interface InheritedHistory {

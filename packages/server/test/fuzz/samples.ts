@@ -205,6 +205,7 @@ function command(target: Target): Command {
     'index-register': () => ({ key: marker, verifies: mutator.pick([undefined, revision]) }),
     'index-unregister': () => ({ key: marker, upTo: mutator.pick([undefined, 1]) }),
     'index-clean': () => ({ key: NO_KEY }),
+    'purge-names': () => ({ key: NO_KEY, segment: mutator.pick([0, 1]), offsets: [0, 12] }),
     purge: () => ({ key, end: undefined }),
     reserve: () => ({ key, reads: [key], writes: [key], prolongs: mutator.pick([undefined, true] as const) }),
     'lease-list': () => ({ key: NO_KEY, after: 0 }),

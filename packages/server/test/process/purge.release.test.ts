@@ -73,6 +73,18 @@ it.each([1, 4])('erases the name and the index entries of a deleted record in %i
   expect(filesWithSecret(cluster.node(0))).toEqual([]);
 });
 
+it('erases the names of deleted keys from the changes before a split', async () => {
+  const cluster = await Cluster.form(testBench(), 1, { partitions: 1, formation: ['--replication', '1'] });
+  const client = await cluster.connect({ timeoutMs: WAIT_MS_MAX / 2 });
+  const keys = Array.from({ length: 300 }, (_, at) => `users/${at}/${SECRET}`);
+  await Promise.all([...keys, 'users/kept'].map((key) => client.put(key, 'value')));
+  await Promise.all(keys.slice(0, 100).map((key) => client.delete(key)));
+  await split(client, 4);
+  await Promise.all(keys.slice(100).map((key) => client.delete(key)));
+  expect((await client.cluster.purgeHistory({ prefix: 'users/' })).holders).toEqual([]);
+  expect(filesWithSecret(cluster.node(0))).toEqual([]);
+});
+
 it('a purge resumes after a crash, and reports an open snapshot and a set-aside folder as holders', async () => {
   const cluster = await Cluster.form(testBench(), 1, { partitions: 2, formation: ['--replication', '1'] });
   const node = cluster.node(0);

@@ -100,7 +100,7 @@ export const historyBugs = [
       file: 'packages/server/test/core/state/coordination/history.test.ts',
       title: 'flushes in one write, without the previous value, if that value was purged before the flush',
     },
-    edits: [{ at: 'sweepSegments', find: 'change.ordinal >= 0', replace: 'false' }],
+    edits: [{ at: 'eraseValues', find: 'change.ordinal >= 0', replace: 'false' }],
   },
   {
     ...common,

@@ -4,6 +4,7 @@
 import type { Answer, BasicCommand, Command, FenceCommand, Query, Version } from '@kvorum/common';
 import { answerQuery, FENCE_REVISION_JUMP } from '@kvorum/common';
 import { hasRule } from '@kvorum/common/internal';
+import { purgeNames } from '../history/sweep.ts';
 import { resultName } from '../idempotency/result-records.ts';
 import { answerIndexQuery } from '../indexes/index-answers.ts';
 import type { Footprint } from './footprints.ts';
@@ -139,6 +140,13 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
       context.workBytes += PURGE_WORK_BYTES;
       if (overdue.hasBacklog(context)) return EXPIRY_BACKLOG;
       keys.changes.purged(purges.add({ start, end }, version, context));
+      return { type: 'written', version };
+    },
+  },
+  'purge-names': {
+    probe: ({ history }, { segment }, probe) => probe.read(() => history.table.segment(segment)),
+    run: ({ history }, command, version, context) => {
+      purgeNames(history.table, command, context);
       return { type: 'written', version };
     },
   },

@@ -95,9 +95,9 @@ export class HistoryTable implements Table {
     return this.purges.some((purge) => change.revision < purge.revision && namesRecordIn(purge, change.key, holders));
   }
 
-  /** Whether the segment began before the last split, and so also holds the keys of other groups. */
-  precedesSplit(segment: number): boolean {
-    return segment < (this.summary.lineage?.firstSegments.at(-1) ?? 0);
+  /** Whether a split has moved the change's key to another group. */
+  hasMoved(change: SegmentCursor): boolean {
+    return this.placement !== undefined && change.heirIn(this.placement) !== this.group;
   }
 
   /**

@@ -1,6 +1,7 @@
 /** What queries, watches and the status read of a group's history. Stateless. */
 import type { FloorReason, GroupId, KeyRange, Version } from '@kvorum/common';
 import type { HistoryLimits, HistoryPolicy, HistoryReach, InheritedHistory } from '@kvorum/common/internal';
+import { MOVED_KEYS } from '@kvorum/common/internal';
 import type { HistoryTable } from './history-table.ts';
 import type { HistoryTrimmer } from './history-trimmer.ts';
 import type { PreviousReader } from './previous-values.ts';
@@ -93,6 +94,7 @@ export class HistoryView {
 
   /** Whether the change's key belongs to the group now. A parent's segments also hold the keys of its descendants. */
   belongsTo(change: SegmentCursor, group: GroupId = this.#table.group): boolean {
+    if (group === MOVED_KEYS) return this.#table.hasMoved(change);
     const { placement } = this.#table;
     return placement === undefined ? group === this.#table.group : change.heirIn(placement) === group;
   }

@@ -3,9 +3,11 @@
  *
  * A purged change loses its values. From cluster version 9, it also loses its key, unless that key still exists and is
  * no index entry. The files have the name of such a key anyway, and the revert of a prefix must report that it cannot
- * restore the key. A change from before a split keeps such a key too, because the key may exist in another group.
+ * restore the key. A key that a split has moved may exist in another group, so it stays until the purging client has
+ * looked it up, and sends `purge-names`.
  */
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
+import type { PurgeNamesCommand } from '@kvorum/common/internal';
 import { hasRule, isEntryKey } from '@kvorum/common/internal';
 import { overlap } from '../../storage/cold-read.ts';
 import type { ApplyContext } from '../state-machine.ts';
@@ -44,7 +46,7 @@ export function planSweep(
     if (!hasRule(header, 'purgedNames')) continue;
     for (const change = new SegmentCursor(segment.bytes); change.next();)
       if (history.isInPurgedRange(change) && !isEntryKey(change.key))
-        (history.precedesSplit(number) ? present : purged).add(bytesToMapKey(change.key));
+        (history.hasMoved(change) ? present : purged).add(bytesToMapKey(change.key));
   }
   overlap(purged, (name) => keys.get(mapKeyToBytes(name)) && present.add(name));
   return { segments, present };
@@ -65,10 +67,31 @@ export function sweepSegments(swept: Swept, end: number, steps: number, context:
       const losesKey = erasesNames && isDue && !present.has(bytesToMapKey(change.key));
       if (!losesKey && (!isDue || change.isErased)) continue;
       copy ??= history.editSegment(end) as Uint8Array;
-      change.eraseIn(copy);
-      if (change.ordinal >= 0 && history.defersIn(end)) history.previous.erase(end, change.ordinal);
+      eraseValues(history, end, change, copy);
       if (losesKey) change.forgetIn(copy);
     }
   }
   return end > history.summary.firstStored ? end : 0;
+}
+
+/** Erases the keys and values of those listed changes that are purged. */
+export function purgeNames(
+  history: HistoryTable,
+  { segment, offsets }: PurgeNamesCommand,
+  context: ApplyContext,
+): void {
+  const bytes = history.editSegment(segment);
+  if (bytes === undefined) return;
+  context.workBytes += bytes.length;
+  const listed = new Set(offsets);
+  for (const change = new SegmentCursor(bytes); change.next();) {
+    if (!listed.has(change.start) || !history.hasMoved(change) || !history.isPurged(change)) continue;
+    eraseValues(history, segment, change, bytes);
+    change.forgetIn(bytes);
+  }
+}
+
+function eraseValues(history: HistoryTable, segment: number, change: SegmentCursor, copy: Uint8Array): void {
+  change.eraseIn(copy);
+  if (change.ordinal >= 0 && history.defersIn(segment)) history.previous.erase(segment, change.ordinal);
 }

@@ -199,6 +199,7 @@ const groupWide: Record<GroupWide, (readonly [Command, readonly string[]])[]> = 
   'index-clean': [[{ type: 'index-clean', key: NO_KEY }, ALL_WRITERS]],
   'history-set': [[setHistory({}), ADMINS]],
   purge: [[{ type: 'purge', key: b('app/a'), end: b('app/b') }, ADMINS]],
+  'purge-names': [[{ type: 'purge-names', key: NO_KEY, segment: 0, offsets: [0] }, ADMINS]],
   'lease-break': [[{ type: 'lease-break', key: NO_KEY, lease: LEASE }, ADMINS]],
   'lease-list': [[{ type: 'lease-list', key: NO_KEY, after: 0 }, WRITERS]],
   fence: [

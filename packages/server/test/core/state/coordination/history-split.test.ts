@@ -1,5 +1,6 @@
 import { Arena, decodeChanges, keysWith, NO_KEY } from '@kvorum/common';
 import type { HistoryAnswer, HistoryQuery } from '@kvorum/common/internal';
+import { MOVED_KEYS } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import { names, Rig, VERSION_3 } from '@kvorum/test-support/core/rig';
 import { b, historyOf, put, setHistory, text } from '@kvorum/test-support/core/values';
@@ -70,6 +71,29 @@ describe("a parent's history", () => {
     for (let count = 0; count < 30; count += 1) parent.run(put(keysOf(1)[0], value));
     expect(viewOf(parent).limits.bytes).toBe(bytes / 4);
     expect(parent.state.coordination.history.table.bytes).toBeLessThan(bytes / 3);
+  });
+
+  it('erases the name of a moved key when a client asks, but only from a purged change', () => {
+    const parent = heirOf(filled(), 1);
+    parent.header = { ...parent.header, clusterVersion: 9 };
+    const moved = () => pageOf(parent, { heir: MOVED_KEYS, isDetailed: true }).changes;
+    const all = moved();
+    expect(all).toHaveLength(KEYS.length - keysOf(1).length);
+    const [{ key, position }, ...rest] = all;
+    const command = { type: 'purge-names', key: NO_KEY, segment: position.segment, offsets: [position.offset] };
+    const isStored = () =>
+      parent
+        .flush()
+        .storage.dump(1)
+        .some(({ value }) => Buffer.from(value).includes(Buffer.from(key)));
+    parent.run(command);
+    expect(moved()).toEqual(all);
+
+    parent.run({ type: 'purge', key: b('k'), end: undefined });
+    for (let step = 0; step < 10; step += 1) parent.tick(25);
+    expect(isStored()).toBe(true);
+    parent.run(command);
+    expect([isStored(), moved().map((change) => change.key)]).toEqual([false, rest.map((change) => change.key)]);
   });
 
   it("erases a child's values for a purge that was open at the cut", () => {
