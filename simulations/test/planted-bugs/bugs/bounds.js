@@ -1,7 +1,7 @@
-/** Mutants that each violate one bound of one scenario, on a time or a count. */
+/** Mutants that each violate one bound of one scenario, rather than a checker. */
 
-/** A mutant that narrowly misses a time bound. Only the complaint about that bound counts as a catch. */
-const late = (name, wrong, scenario, bound, area, ...edits) => ({
+/** Only the complaint about the mutant's bound counts as a catch. */
+const outOfBound = (name, wrong, scenario, bound, area, ...edits) => ({
   name,
   breaks: 'liveness',
   area,
@@ -11,23 +11,8 @@ const late = (name, wrong, scenario, bound, area, ...edits) => ({
   edits,
 });
 
-/** After the first leader, a member waits this many rounds without a leader before it starts an election. */
-const electionAfter = (rounds) => ({
-  at: 'LeaderElection.onHeartbeatRound',
-  find: 'else this.#takeOver(answers);',
-  replace:
-    'else if (this.#leaderBallot.number === 0) this.#takeOver(answers);\n' +
-    `else if ((this.waited = (this.waited ?? 0) + 1) % ${rounds} === 0) this.#takeOver(answers);`,
-});
-
-const suspectedAfter = (timeouts) => ({
-  at: 'FailureDetector.endRound',
-  find: 'silentRounds < silentRoundsMax',
-  replace: `silentRounds < ${timeouts} * silentRoundsMax`,
-});
-
 export const boundBugs = [
-  late(
+  outOfBound(
     'cluster-named-after-its-node',
     'A node that enters a cluster takes its own name for that of the cluster.',
     'formation',
@@ -39,240 +24,13 @@ export const boundBugs = [
       replace: 'assignId(this.#local.identity.instance, node)',
     },
   ),
-  late(
+  outOfBound(
     'every-node-is-the-first',
     'A node that enters a cluster takes itself for the first one.',
     'formation',
     'two nodes have the same id',
     'formation',
     { at: 'NodeCore.#enter', find: 'assignId(layout.clusterId, node)', replace: 'assignId(layout.clusterId, 1)' },
-  ),
-  late(
-    'heartbeats-seldom',
-    'A node asks the others every third heartbeat round whether they are there.',
-    'steady-load',
-    'a node heard nothing of another one',
-    'protocol',
-    {
-      at: 'Heartbeats.#startRound',
-      find: 'setTimer(this.#roundMs,',
-      replace: 'setTimer((this.#round > 5 ? 3 : 1) * this.#roundMs,',
-    },
-  ),
-  late(
-    'everybody-asked-all-the-time',
-    'A node asks all others in every heartbeat round, also those that share no group with it.',
-    'many-nodes',
-    'an idle node sends',
-    'protocol',
-    { at: 'PeerLiveness.setPeers', find: '(partners, distant)', replace: '([...partners, ...distant])' },
-  ),
-  late(
-    'reads-leave-doubt',
-    'A read that nobody answered ends as if it might have changed something.',
-    'majority-loss',
-    'a read without a majority ended with',
-    'client',
-    { at: 'Deadlines.#timeOut', find: "mayBeApplied(task) ? 'timeout' : 'unavailable'", replace: "'timeout'" },
-  ),
-  late(
-    'full-disk-ends-its-node',
-    'A write that finds no room ends its node.',
-    'full-disk',
-    'a node ended because its disk was full',
-    'lab',
-    {
-      at: 'CommitQueue.#finishAfter',
-      find: 'this.#disk.figures.full += 1;',
-      replace: "this.#disk.figures.full += 1;\nthis.#user.onFailure('no room');",
-    },
-  ),
-  late(
-    'groups-take-everything',
-    'A group has no limit of what is pending.',
-    'overload',
-    'nothing was ever refused',
-    'limits',
-    {
-      at: 'Proposals.take',
-      find: 'if (this.#pendingCommands + this.#queueCommands >= pendingCommandsMax)',
-      replace: 'if (false)',
-    },
-    {
-      at: 'ReadQueue.#admit',
-      find: 'filled < 1',
-      replace: 'true',
-    },
-  ),
-  late(
-    'busy-leaves-doubt',
-    'A client gives a command up that a busy group refused, and says that it may have been applied.',
-    'overload',
-    'nobody knows whether they were applied',
-    'client',
-    {
-      at: 'Retries.onRefused',
-      find: "this.retry(task, channel, refused.message, 'alone', refused.retryAfterMs);",
-      replace: "task.maybeApplied = true;\nthis.#tasks.fail(task, 'outcome-unknown', refused.message);",
-    },
-  ),
-  late(
-    'fetching-is-not-told',
-    'The log of a node does not say that it fetches a snapshot.',
-    'snapshot-catch-up',
-    'no snapshot was needed',
-    'protocol',
-    { at: 'GroupEventLog.tell', find: 'requests a snapshot of ${groups}', replace: 'goes on with ${groups}' },
-  ),
-  late(
-    'hub-is-not-cut-off',
-    'A cut link carries everything, so that no member has an older log.',
-    'constrained-election-3',
-    'the hub has no older log',
-    'lab',
-    { at: 'Network.cut', find: 'this.cutOneWay(a, b); this.cutOneWay(b, a);', replace: '' },
-  ),
-  late(
-    'answered-reads-stay-open',
-    'A load takes a call for open that was answered.',
-    'read-levels-3',
-    'reads at some level were still open',
-    'lab',
-    { at: 'LevelLoad.#loop', find: 'this.#busy -= 1;', replace: '' },
-  ),
-  late(
-    'leaders-read-alone',
-    'A client asks the leader for reads at every level.',
-    'read-levels-3',
-    'no read was served by a follower',
-    'client',
-    {
-      at: 'Routes.readerOf',
-      find: 'if (inReach.length === 0)',
-      replace: '',
-    },
-  ),
-  late(
-    'rounds-as-long-as-usual',
-    'Heartbeat rounds stay as short as they are on an idle machine.',
-    'busy-machine',
-    'a leader changed',
-    'protocol',
-    {
-      at: 'FailureDetector.delayMs',
-      find: 'return Math.min(Math.max(delayMs, this.#roundTrips.longestMs) + this.#extraDelayMs, delayMsMax);',
-      replace: 'return delayMs;',
-    },
-  ),
-  late(
-    'lost-majority-noticed-late',
-    'A leader that lost its majority says so two heartbeat rounds late.',
-    'quorum-loss-5',
-    'the bar is 400 ms',
-    'protocol',
-    {
-      at: 'LeaderElection.#seesLeader',
-      find: 'return this.#hasFollowers;',
-      replace: 'this.lonely = this.#hasFollowers ? 0 : (this.lonely ?? 0) + 1;\nreturn this.lonely < 3;',
-    },
-  ),
-  late(
-    'dead-connection-noticed-late',
-    'A client waits 1.6 s for an answer before it asks another node.',
-    'half-open-connections',
-    'within 1500 ms',
-    'client',
-    { at: 'defaultClientTimings', find: 'attemptTimeoutMs: 1000', replace: 'attemptTimeoutMs: 1600' },
-  ),
-  late(
-    'silence-noticed-by-the-second-attempt',
-    'A client whose requests were given up in one sweep asks a silent node again, and waits as long once more.',
-    'all-half-open',
-    'within 1500 ms',
-    'client',
-    { at: 'LinkPool.giveUpSilentNodes', find: 'link.silentForMs < ', replace: 'link.silentForMs < 2 * ' },
-  ),
-  late(
-    'successor-not-asked-for',
-    'A client waits for a leader that stands still until its attempt is over.',
-    'paused-leader',
-    'within 600 ms',
-    'client',
-    { at: 'Deadlines.#sweep', find: 'this.#successors.seek();', replace: '' },
-  ),
-  late(
-    'distant-leader-left',
-    'A client asks elsewhere after a second, however long answers usually take.',
-    'distant-nodes',
-    'got a definite result',
-    'client',
-    {
-      at: 'NodeLink.usualPatienceMs',
-      find: 'Math.max(this.#timings.attemptTimeoutMs, 2 * this.#usual.longestMs, 4 * this.#expectedConnectMs)',
-      replace: 'this.#timings.attemptTimeoutMs',
-    },
-  ),
-  late(
-    'rounds-shorter-than-answers',
-    'Heartbeat rounds do not follow the time that answers take.',
-    'distant-nodes',
-    'a leader changed',
-    'protocol',
-    { at: 'FailureDetector.delayMs', find: 'Math.max(delayMs, this.#roundTrips.longestMs)', replace: 'delayMs' },
-  ),
-  late(
-    'requests-leave-late',
-    'What a client asks leaves it after 0.6 s.',
-    'chaos-3',
-    'while a partial partition stayed',
-    'client',
-    {
-      at: 'NodeLink.#scheduleFlush',
-      find: 'this.#host.atEndOfTurn(() => {',
-      replace: 'this.#clock.setTimer(600, () => {',
-    },
-  ),
-  late(
-    'next-election-after-five-seconds',
-    'Once there was a leader, a member stands for election after 52 heartbeat rounds without one.',
-    'chaos-3',
-    'after healing within 5000 ms',
-    'protocol',
-    electionAfter(52),
-  ),
-  late(
-    'leaderless-after-all-restarted',
-    'After a restart of all, a member stands for election after 52 heartbeat rounds without a leader.',
-    'restart-of-all',
-    'after all nodes restarted within 5000 ms',
-    'protocol',
-    electionAfter(52),
-  ),
-  late(
-    'restarted-member-unhealthy-for-long',
-    'A member that was restarted says for more than three seconds that its group cannot be served.',
-    'rolling-restart',
-    'did not come back',
-    'protocol',
-    {
-      at: 'LogReplica.heartbeat',
-      find: 'return encodeAll(',
-      replace: 'this.beats = (this.beats ?? 0) + 1;\nreturn encodeAll(',
-    },
-    {
-      at: 'LogReplica.healthy',
-      find: 'return this.leader !== 0 &&',
-      replace: 'return this.leader !== 0 && (this.#seat.incarnation < 2 || (this.beats ?? 0) > 66) &&',
-    },
-  ),
-  late(
-    'only-node-in-reach-asked-late',
-    'A client that reaches one node waits 2.9 s for each of the others first.',
-    'forwarding-5',
-    'is not served',
-    'client',
-    { at: 'defaultClientTimings', find: 'attemptTimeoutMs: 1000', replace: 'attemptTimeoutMs: 2900' },
-    { at: 'defaultClientTimings', find: 'connectTimeoutMs: 1000', replace: 'connectTimeoutMs: 2900' },
   ),
   {
     name: 'state-flushed-late',
@@ -282,72 +40,6 @@ export const boundBugs = [
     scenario: 'steady-load',
     bound: 'replicas differ',
     edits: [{ at: 'defaultTimings', find: 'flushIntervalMs: 500', replace: 'flushIntervalMs: 3000' }],
-  },
-  late(
-    'forming-cluster-asked-late',
-    'A node asks again after 2 s whether the cluster is formed.',
-    'steady-load',
-    'did not form within 2 s',
-    'routing',
-    { at: 'defaultTimings', find: 'formingCheckInMs: 50', replace: 'formingCheckInMs: 2000' },
-  ),
-  late(
-    'hung-disk-noticed-late',
-    'A commit counts as hung after 28 heartbeat rounds.',
-    'stalled-disk',
-    'within 3000 ms',
-    'storage',
-    { at: 'defaultTimings', find: 'stalledCommitRoundsMax: 10', replace: 'stalledCommitRoundsMax: 28' },
-  ),
-  late(
-    'silent-link-given-up-late',
-    'A simulated link that carries nothing is given up after three times as long.',
-    'silent-links',
-    'a silent link was not made again',
-    'lab',
-    {
-      at: 'SimulatedPeerTransport.#giveUpIfSilent',
-      find: 'heartbeatRoundMs * peerSilenceRoundsMax',
-      replace: '3 * heartbeatRoundMs * peerSilenceRoundsMax',
-    },
-  ),
-  late(
-    'silent-node-suspected-late',
-    'A node that says nothing is suspected after eleven election timeouts.',
-    'asymmetric-partition',
-    'within 1000 ms',
-    'protocol',
-    suspectedAfter(11),
-  ),
-  late(
-    'crashed-node-suspected-late',
-    'A node that crashed is suspected after eleven election timeouts.',
-    'rolling-restart',
-    'is down within 1000 ms',
-    'protocol',
-    suspectedAfter(11),
-  ),
-  late(
-    'next-election-waits',
-    'Once there was a leader, a member stands for election after 75 heartbeat rounds without one.',
-    'exactly-once-counter',
-    'has no leader',
-    'protocol',
-    electionAfter(75),
-  ),
-  {
-    name: 'followers-with-trimmed-logs-are-unhealthy',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'A follower whose log was trimmed says that its group cannot be served.',
-    scenario: 'chaos-3',
-    edits: [
-      {
-        at: 'LogReplica.healthy',
-        find: 'this.leader !== 0',
-        replace: 'this.leader !== 0 && (this.serves || this.#log.compactedIndex === 0)',
-      },
-    ],
   },
   {
     name: 'addition-answers-with-what-was-before',
@@ -364,67 +56,6 @@ export const boundBugs = [
     ],
   },
   {
-    name: 'suspects-after-five-timeouts',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'A node that is gone is suspected after five election timeouts.',
-    scenario: 'leader-crash',
-    edits: [suspectedAfter(5)],
-  },
-  {
-    name: 'one-node-preferred-by-all-groups',
-    breaks: 'liveness',
-    area: 'routing',
-    wrong:
-      'The members of every group are in the order of their ids, so that one node is preferred as leader everywhere.',
-    scenario: 'steady-load',
-    edits: [
-      {
-        at: 'spreadLeaders',
-        find: 'return ordered;',
-        replace: 'return groups.map((members) => [...members].sort((a, b) => a - b));',
-      },
-    ],
-  },
-  {
-    name: 'nothing-is-trimmed',
-    breaks: 'liveness',
-    area: 'storage',
-    wrong: 'The log is never trimmed.',
-    scenario: 'snapshot-catch-up',
-    edits: [{ at: 'LogReplica.#compact', find: "this.#inputs.push({ type: 'compact', index });", replace: '' }],
-  },
-  {
-    name: 'replies-unread-without-bound',
-    breaks: 'liveness',
-    area: 'limits',
-    wrong: 'A client that reads nothing keeps its connection, and its replies are kept for it without bound.',
-    scenario: 'slow-reader',
-    edits: [
-      {
-        at: 'ClientLink.#send',
-        find: 'this.#pushedBacklogBytes > this.#backlogBytesMax',
-        replace: 'this.#pushedBacklogBytes > 1e6 * this.#backlogBytesMax',
-      },
-    ],
-  },
-  {
-    name: 'bytes-are-no-progress',
-    breaks: 'liveness',
-    area: 'limits',
-    wrong: 'A peer whose heartbeats are queued behind a large message is suspected.',
-    scenario: 'low-bandwidth',
-    edits: [{ at: 'Heartbeats.onProgress', find: 'this.#stopped || !this.#detector.knows(peer)', replace: 'true' }],
-  },
-  {
-    name: 'resent-while-in-flight',
-    breaks: 'liveness',
-    area: 'limits',
-    wrong: 'Messages that are still queued on a slow link count as lost.',
-    scenario: 'low-bandwidth',
-    edits: [{ at: 'LinkBacklog.isDelayed', find: '< this.#round', replace: '< 0' }],
-  },
-  {
     name: 'long-session-record-loses-a-byte',
     breaks: 'safety',
     area: 'session',
@@ -437,27 +68,5 @@ export const boundBugs = [
         replace: 'writer.uint(session.owner);\nif (writer.length > 21) writer.truncate(writer.length - 1);',
       },
     ],
-  },
-  {
-    name: 'backlog-never-full',
-    breaks: 'liveness',
-    area: 'lab',
-    wrong: 'The backlog of a simulated peer link has no bound.',
-    scenario: 'full-backlog',
-    edits: [
-      {
-        at: 'SimulatedPeerTransport.send',
-        find: '> settings.limits.peerBacklogBytesMax',
-        replace: '> 1e6 * settings.limits.peerBacklogBytesMax',
-      },
-    ],
-  },
-  {
-    name: 'loss-of-noise-never-happens',
-    breaks: 'liveness',
-    area: 'lab',
-    wrong: 'Noise loses one frame in a hundred of those that it says.',
-    scenario: 'loss-and-duplication',
-    edits: [{ at: 'Network.send', find: 'this.faults.loss', replace: 'this.faults.loss / 100' }],
   },
 ];

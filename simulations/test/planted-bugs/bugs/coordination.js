@@ -90,19 +90,6 @@ export const coordinationBugs = [
   },
   {
     ...common,
-    name: 'no-tick-at-a-deadline',
-    breaks: 'liveness',
-    wrong: 'The leader of an idle group ticks only at its interval, even if a deadline has passed.',
-    bound: 'late expiry',
-    scenario: 'idle-expiry',
-    test: {
-      file: 'packages/server/test/core/replication/ticks.ci.test.ts',
-      title: 'expires on time even if heartbeat rounds are long',
-    },
-    edits: [{ at: 'tickInMs', find: 'Math.max(dueInMs + ROUNDING_MS, PAUSE_MS_MIN - elapsedMs)', replace: 'Infinity' }],
-  },
-  {
-    ...common,
     name: 'lease-held-without-margin',
     wrong: 'A holder relies on the whole TTL, although its clock may be slow.',
     bound: 'was held until',

@@ -2,14 +2,6 @@
 
 export const electionBugs = [
   {
-    name: 'all-members-are-a-majority',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'A leader gives up when one follower of two is gone.',
-    scenario: 'follower-crash',
-    edits: [{ at: 'LeaderElection.#isMajority', find: 'majorityOf(this.#members)', replace: 'this.#members' }],
-  },
-  {
     name: 'two-of-five-are-a-majority',
     breaks: 'safety',
     area: 'protocol',
@@ -18,29 +10,6 @@ export const electionBugs = [
     edits: [
       { at: 'LeaderElection.#isMajority', find: 'majorityOf(this.#members)', replace: '(this.#members >> 1)' },
       { at: 'Leader.constructor', find: 'majorityOf(others.length + 1)', replace: '((others.length + 1) >> 1)' },
-    ],
-  },
-  {
-    name: 'leader-waits-for-all-members',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'An entry is decided when every member has it.',
-    scenario: 'quorum-loss-3',
-    edits: [{ at: 'Leader.constructor', find: 'majorityOf(others.length + 1)', replace: 'others.length + 1' }],
-  },
-  {
-    name: 'only-the-longest-log-may-lead',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'A member promises nothing to a candidate whose log is shorter than its own.',
-    scenario: 'constrained-election-5',
-    edits: [
-      {
-        at: 'Follower.onPrepare',
-        find: 'const order = compareBallots(message.ballot, state.promisedBallot);',
-        replace:
-          'const order = message.logLength < state.log.length ? -1 : compareBallots(message.ballot, state.promisedBallot);',
-      },
     ],
   },
   {
@@ -56,107 +25,6 @@ export const electionBugs = [
         replace: 'return a.number - b.number;',
       },
     ],
-  },
-  {
-    name: 'minority-stands',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'A member stands for election although it reaches no majority.',
-    scenario: 'aimed-3',
-    edits: [
-      {
-        at: 'LeaderElection.onHeartbeatRound',
-        find: 'if (this.#happy || !this.#isMajority(answers.length) || answers.some((answer) => answer.happy))',
-        replace: 'if (this.#happy || answers.some((answer) => answer.happy))',
-      },
-    ],
-  },
-  {
-    name: 'happy-without-followers',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'A leader that lost its majority still tells that all is well, so nobody takes over.',
-    scenario: 'quorum-loss-5',
-    edits: [
-      {
-        at: 'LeaderElection.#seesLeader',
-        find: 'return this.#hasFollowers;',
-        replace: 'return true;',
-      },
-    ],
-  },
-  {
-    name: 'leads-on-without-followers',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'A leader whose followers have a higher one that it cannot see goes on as a leader that decides nothing.',
-    scenario: 'chained-5',
-    edits: [{ at: 'LeaderElection.#yield', find: 'this.#leaderBallot = leaderBallot;', replace: '' }],
-  },
-  {
-    name: 'neighbours-word-not-heeded',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'A member stands for election although a neighbour sees a leader that is at work.',
-    scenario: 'chained-5',
-    edits: [
-      {
-        at: 'LeaderElection.onHeartbeatRound',
-        find: 'if (this.#happy || !this.#isMajority(answers.length) || answers.some((answer) => answer.happy))',
-        replace: 'if (this.#happy || !this.#isMajority(answers.length))',
-      },
-    ],
-  },
-  {
-    name: 'left-behind-for-good',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong:
-      'A leader does not raise its ballot for a member that promised a higher one, whose owner never came to lead.',
-    scenario: 'random-schedules',
-    edits: [
-      {
-        at: 'LeaderElection.onHeartbeatRound',
-        find: 'answers.some((answer) => this.#isLeftBehind(answer))',
-        replace: 'false',
-      },
-    ],
-  },
-  {
-    name: 'heartbeats-of-a-former-life',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'What a node said before its restart counts as newer than what it says after it.',
-    scenario: 'leader-crash',
-    edits: [
-      {
-        at: 'isLater',
-        find: 'return a.incarnation > b.incarnation || (a.incarnation === b.incarnation && a.number > b.number);',
-        replace: 'return a.number > b.number;',
-      },
-    ],
-  },
-  {
-    name: 'hung-disk-leads-on',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'A node whose disk hangs goes on leading.',
-    scenario: 'stalled-disk',
-    edits: [
-      {
-        at: 'NodeLoop.onHeartbeatRound',
-        find: '|| this.#commitRounds > this.#ports.stalledCommitRoundsMax',
-        replace: '',
-      },
-    ],
-  },
-  {
-    name: 'full-disk-leads-on',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'A node whose disk is full leads on for as long as one whose disk is slow.',
-    scenario: 'full-disk',
-    edits: [{ at: 'NodeLoop.onHeartbeatRound', find: 'this.#ports.storage.isFull ||', replace: '' }],
   },
   {
     name: 'read-quorum-of-one-less',

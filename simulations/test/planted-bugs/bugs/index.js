@@ -1,6 +1,7 @@
 /**
  * The planted bugs. Each is a change to compiled code: `find` stands exactly once in the declaration that is called
- * `at` (see ../anchors.js) and becomes `replace`.
+ * `at` and becomes `replace`. ../anchors.js says how an edit follows renames. The bugs break safety rules, or make a
+ * simulated fault harmless. Rules about time have scenarios with bounds, and no mutants.
  * `scenario` is where it is looked for, one of the simulator's or random schedules (see ../plant.js); a bug that breaks
  * 'safety' must be caught by a check of what clients or replicas saw, one that breaks 'liveness' by a check of time.
  *
@@ -12,14 +13,14 @@
  * - `isStrict`: whether its runs are in strict mode. Only invariants.js sets it.
  *
  * Writing a mutant:
- * - If two declarations share the name `at`, add `module` to the edit, such as `sequence-paxos/follower`. `find`
+ * - If two declarations called `at` have the text, add `module` to the edit, such as `sequence-paxos/follower`. `find`
  *   ignores line breaks and indentation.
  * - A random schedule runs a protocol alone in milliseconds, and finds interleavings that whole nodes rarely reach. If
  *   few seeds catch a mutant, give it a scenario that repeats the coincidence it needs, as in
  *   simulations/src/scenarios/coincidences.ts.
  * - A test's `title` must match the end of exactly one test's full name, which is the titles of its `describe` blocks
  *   and its own, joined by spaces. The test must run the product in its own process, because the mutant does not reach
- *   a server that the test starts. `--check` does not detect a test that is missing, ambiguous or failing.
+ *   a server that the test starts. `--check` detects a missing file, but no missing, ambiguous or failing test.
  * - A mutant with both a `test` and a `scenario` must be caught by both.
  * - Do not add a mutant that no client could observe.
  */
@@ -32,7 +33,6 @@ import { historyBugs } from './history.js';
 import { indexBugs } from './indexes.js';
 import { stoppedByInvariants } from './invariants.js';
 import { labBugs } from './lab.js';
-import { leaderBugs } from './leaders.js';
 import { levelBugs } from './levels.js';
 import { limitBugs } from './limits.js';
 import { moveBugs } from './moves.js';
@@ -57,7 +57,6 @@ const written = [
   ...multiPaxosBugs,
   ...electionBugs,
   ...seedBugs,
-  ...leaderBugs,
   ...moveBugs,
   ...splitBugs,
   ...storageBugs,

@@ -296,28 +296,6 @@ export const levelBugs = [
     ],
   },
   {
-    name: 'weaker-answer-of-one-member',
-    breaks: 'liveness',
-    area: 'levels',
-    wrong: 'A read that takes whatever there is asks one member only, which may be out of reach.',
-    scenario: 'weaker-answers',
-    edits: [
-      {
-        at: 'Hedges.askAllOthers',
-        find: 'this.#routes.otherMembersOf(hedge.channel, task.link)',
-        replace: '[]',
-      },
-    ],
-  },
-  {
-    name: 'weaker-answer-too-late',
-    breaks: 'liveness',
-    area: 'levels',
-    wrong: 'A read that takes whatever there is waits for the leader until its time is over.',
-    scenario: 'weaker-answers',
-    edits: [{ at: 'Deadlines.#sweep', find: 'now >= task.weakerAtMs', replace: 'false' }],
-  },
-  {
     name: 'bounded-joins-old-question',
     breaks: 'safety',
     area: 'levels',

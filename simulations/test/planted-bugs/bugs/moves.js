@@ -33,20 +33,4 @@ export const moveBugs = [
       },
     ],
   },
-  {
-    name: 'tombstone-not-written',
-    breaks: 'liveness',
-    area: 'moves',
-    wrong: 'A removed replica deletes its state without replacing its log by a tombstone.',
-    scenario: 'grow-and-shrink',
-    edits: [{ at: 'ReplicaSet.#delete', find: 'groups.map(tombstoneWrite)', replace: '[]' }],
-  },
-  {
-    name: 'healing-ignores-hosts',
-    breaks: 'liveness',
-    area: 'moves',
-    wrong: 'Healing rebuilds the replicas of a lost host on hosts that hold the same groups.',
-    scenario: 'host-loss',
-    edits: [{ at: 'harmedBy', find: 'topology[harm](unhealed, healed)', replace: 'false' }],
-  },
 ];

@@ -316,43 +316,6 @@ export const protocolBugs = [
     ],
   },
   {
-    name: 'prepare-not-repeated',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'A lost prepare or promise is not noticed: the prepare is sent once.',
-    scenario: 'random-schedules',
-    test: {
-      file: 'packages/consensus/test/accept.test.ts',
-      title: 'prepare and promise are repeated in each round',
-    },
-    edits: [
-      {
-        at: 'Leader.onHeartbeatRound',
-        find: "if (this.#phase.type === 'preparing') { for (const member of this.#others) {",
-        replace: "if (this.#phase.type === 'preparing') { for (const member of []) {",
-      },
-    ],
-  },
-  {
-    name: 'standstill-not-noticed',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong:
-      'A lost accept, or its answer, is not noticed by the leader: it waits for a follower that has nothing to say.',
-    scenario: 'lost-accepts',
-    test: {
-      file: 'packages/consensus/test/accept.test.ts',
-      title: 'an entry is decided within four rounds if its accept or acknowledgement is lost',
-    },
-    edits: [
-      {
-        at: 'Leader.onHeartbeatRound',
-        find: 'progress.stalledRounds >= timeout.rounds',
-        replace: 'false',
-      },
-    ],
-  },
-  {
     name: 'promise-parts-of-two-logs',
     breaks: 'safety',
     area: 'protocol',

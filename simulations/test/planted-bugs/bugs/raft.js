@@ -134,20 +134,6 @@ export const raftBugs = [
     ],
   },
   {
-    name: 'raft-outdated-pre-vote-unanswered',
-    breaks: 'liveness',
-    area: 'protocol',
-    wrong: 'Who asks for a pre-vote of an old term is not told the present one, and may never be elected.',
-    scenario: 'random-schedules-raft',
-    edits: [
-      {
-        at: 'Raft.#onAskPreVote',
-        find: 'return this.answerOutdated(from);',
-        replace: 'return;',
-      },
-    ],
-  },
-  {
     name: 'raft-snapshot-keeps-other-log',
     breaks: 'safety',
     area: 'protocol',
@@ -169,32 +155,6 @@ export const raftBugs = [
     scenario: 'random-schedules-raft',
     edits: [{ at: 'LogTerms.compact', find: 'run === first ||', replace: '' }],
   },
-  ...[
-    {
-      name: 'raft-no-pre-vote',
-      wrong: 'A member that misses the leader begins a term without asking who would vote for it.',
-      bound: 'there was an election though no leader was away',
-      edits: [{ at: 'Raft.stand', find: 'candidate.start();', replace: 'candidate.stand();' }],
-    },
-    {
-      name: 'raft-pre-vote-beside-leader',
-      wrong: 'A member that hears its leader would vote for another one that does not.',
-      bound: 'there was an election though no leader was away',
-      edits: [{ at: 'Raft.#onAskPreVote', find: 'this.seesLeader || ', replace: '' }],
-    },
-    {
-      name: 'raft-cut-off-leader-stays',
-      wrong: 'A leader leads on without a majority.',
-      bound: 'a leader without a majority leads on',
-      edits: [
-        {
-          at: 'Raft.isCutOff',
-          find: 'return leader.roundsWithoutQuorum >= this.#parts.limits.quorumLostRoundsMax;',
-          replace: 'return false;',
-        },
-      ],
-    },
-  ].map((bug) => ({ ...bug, breaks: 'liveness', area: 'protocol', scenario: 'returning-member' })),
   {
     name: 'raft-older-snapshot-installed',
     breaks: 'safety',

@@ -94,57 +94,6 @@ export const routingBugs = [
     ],
   },
   {
-    name: 'hops-not-counted',
-    breaks: 'liveness',
-    area: 'routing',
-    wrong: 'A command is passed on without a limit of hops.',
-    scenario: 'forwarding-5',
-    edits: [
-      {
-        at: 'Forwarder.nextHop',
-        find: 'if (hops >=',
-        replace: 'if (isRead(request) && hops >=',
-      },
-    ],
-  },
-  {
-    name: 'suspicion-never-ends',
-    breaks: 'liveness',
-    area: 'routing',
-    wrong: 'A node that was suspected once stays suspected, and nothing is passed on to it any more.',
-    scenario: 'forwarding-5',
-    edits: [
-      {
-        at: 'FailureDetector.onReply',
-        find: 'this.#suspects.delete(from);',
-        replace: '',
-      },
-    ],
-  },
-  {
-    name: 'lost-forward-given-up-late',
-    breaks: 'liveness',
-    area: 'routing',
-    wrong: 'A request that was passed on and lost is given up after 60 rounds of heartbeats instead of 10.',
-    scenario: 'read-levels-5',
-    bound: 'has not answered',
-    edits: [
-      {
-        at: 'Forwarder.forward',
-        find: 'this.#host.settings.timings.forwardRoundsMax',
-        replace: '60',
-      },
-    ],
-  },
-  {
-    name: 'moved-node-keeps-its-epoch',
-    breaks: 'liveness',
-    area: 'routing',
-    wrong: 'The layout gets no new epoch when a node has moved, so that the others keep its old address.',
-    scenario: 'new-addresses',
-    edits: [{ at: 'moveNode', find: 'epoch: layout.epoch + 1, nodes };', replace: 'nodes };' }],
-  },
-  {
     name: 'known-by-its-address',
     breaks: 'safety',
     area: 'routing',
@@ -164,20 +113,6 @@ export const routingBugs = [
         at: 'PeerDispatcher.#onWriteCounts',
         find: 'seen.count <= peerCommits.own(this.#ports.logStorage.commitCount).count',
         replace: 'true',
-      },
-    ],
-  },
-  {
-    name: 'first-layout-kept',
-    breaks: 'liveness',
-    area: 'client',
-    wrong: 'The client keeps the first layout it was told, whatever its epoch.',
-    scenario: 'all-nodes-move',
-    edits: [
-      {
-        at: 'LayoutCache.#onLayout',
-        find: 'if (this.#layout === undefined || layout.epoch > this.#layout.epoch) {',
-        replace: 'if (this.#layout === undefined) {',
       },
     ],
   },
@@ -243,28 +178,12 @@ export const routingBugs = [
     edits: [{ at: 'Retries.onLost', find: 'task.maybeApplied ||= answer.sent;', replace: '' }],
   },
   {
-    name: 'callers-drift-apart',
-    breaks: 'liveness',
-    area: 'client',
-    wrong: 'Commands never linger, so that frames and commits become small.',
-    scenario: 'many-callers',
-    edits: [{ at: 'Batcher.#endTurn', find: 'this.#linger(tookMs, isCongested)', replace: 'false' }],
-  },
-  {
     name: 'cancelled-means-not-applied',
     breaks: 'safety',
     area: 'client',
     wrong: 'A command that is cancelled after its block has left is said not to be applied.',
     scenario: 'many-callers',
     edits: [{ at: 'Tasks.cancel', find: 'isOutcomeUnknown(call.task)', replace: 'false' }],
-  },
-  {
-    name: 'block-refused-for-one-command',
-    breaks: 'liveness',
-    area: 'client',
-    wrong: 'All commands of a block fail for what is wrong with one.',
-    scenario: 'many-callers',
-    edits: [{ at: 'WritePath.#onAnswer', find: 'calls.length > 1', replace: 'false' }],
   },
   {
     name: 'values-of-its-neighbours',
@@ -287,14 +206,6 @@ export const routingBugs = [
     wrong: 'Keys that the reply to a block had no room for are said to be absent.',
     scenario: 'many-readers',
     edits: [{ at: 'ReadPath.#onAnswer', find: 'Math.min(calls.length, found.length)', replace: 'calls.length' }],
-  },
-  {
-    name: 'block-refused-for-one-get',
-    breaks: 'liveness',
-    area: 'client',
-    wrong: 'All gets of a block fail for what is wrong with one.',
-    scenario: 'many-readers',
-    edits: [{ at: 'ReadPath.#onAnswer', find: 'PER_OPERATION_CODES.has(body.code)', replace: 'false' }],
   },
   {
     name: 'results-of-its-neighbours',

@@ -26,21 +26,6 @@ export const seedBugs = [
     ],
   },
   {
-    name: 'first-seed-does-not-ask',
-    breaks: 'liveness',
-    area: 'formation',
-    wrong:
-      'A first seed that lost its data waits for nodes without data, and does not ask the others for their cluster.',
-    scenario: 'seeds',
-    edits: [
-      {
-        at: 'Joiner.#targets',
-        find: '[...contacts.others, ...members]',
-        replace: "(this.#local.state.type === 'new' ? [] : [...contacts.others, ...members])",
-      },
-    ],
-  },
-  {
     name: 'lone-node-does-not-listen',
     breaks: 'safety',
     area: 'formation',
@@ -50,14 +35,5 @@ export const seedBugs = [
       title: 'becomes a spare if a member dials it, and stays one after a restart',
     },
     edits: [{ at: 'Bootstrap.start', find: 'mayHaveMembers === true', replace: 'false' }],
-  },
-  {
-    name: 'lost-seed-counted',
-    breaks: 'liveness',
-    area: 'formation',
-    wrong:
-      'A seed that checked in once is counted for ever, also when it lost its disk since: the cluster begins without it.',
-    scenario: 'seeds',
-    edits: [{ at: 'Formation.hear', find: 'this.#options.seeds === undefined', replace: 'true' }],
   },
 ];

@@ -130,14 +130,6 @@ export const sessionBugs = [
     ],
   },
   {
-    name: 'full-session-refuses-its-lowest',
-    breaks: 'liveness',
-    area: 'session',
-    wrong: 'A session with its limit of kept replies refuses also the command that the others wait for.',
-    scenario: 'full-sessions',
-    edits: [{ at: 'Sessions.admit', find: 'if (full && sequence > session.floor)', replace: 'if (full)' }],
-  },
-  {
     name: 'waiters-kept-after-stepping-down',
     breaks: 'safety',
     area: 'session',

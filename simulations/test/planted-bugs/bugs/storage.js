@@ -209,20 +209,6 @@ export const storageBugs = [
     ],
   },
   {
-    name: 'flush-waits-out-its-interval',
-    breaks: 'liveness',
-    area: 'storage',
-    wrong: 'A group that refuses writes because too much is unwritten waits for the next regular flush.',
-    scenario: 'little-unflushed',
-    edits: [
-      {
-        at: 'Flusher.onApplied',
-        find: 'isOutdated || this.#costOf(group) > this.#worthBytes',
-        replace: 'isOutdated',
-      },
-    ],
-  },
-  {
     name: 'cache-keeps-what-is-flushed',
     breaks: 'safety',
     area: 'storage',

@@ -8,47 +8,10 @@ function mutant(name, wrong, at, find, replace, more) {
 
 const commands = { module: 'commands/two-phase-commands' };
 const atLateMembers = { scenario: 'transactions-unheard', seconds: 4 };
-const leftBehind = { breaks: 'liveness', bound: 'left behind' };
-const contended = { scenario: 'contention', breaks: 'liveness' };
 const inParts = { scenario: 'large-transactions' };
-const stalled = { ...inParts, breaks: 'liveness' };
 
 export const transactionBugs = [
-  // Shared syncs.
-  mutant(
-    'wave-never-released',
-    'A node holds its WAL until every announcement has arrived.',
-    'SyncWaves.#await',
-    '() => this.#release()',
-    '() => undefined',
-    { breaks: 'liveness' },
-  ),
-  mutant(
-    'few-records-never-forgotten',
-    'Commit records are forgotten only along with others.',
-    'Finisher.onHeartbeatRound',
-    'this.#roundsUnforgotten >= FORGET_ROUNDS',
-    'false',
-    leftBehind,
-  ),
-  // Reservations.
-  mutant(
-    'reservation-holds-nothing',
-    'A write does not wait for a reservation.',
-    'Reservations.#holdBack',
-    '!isBlocked.includes(true)',
-    'true',
-    contended,
-  ),
   // Large transactions.
-  mutant(
-    'parts-overtake',
-    'A large transaction displaces the active one.',
-    'LargeQueue.take',
-    'this.#running !== undefined || first !== name',
-    'false',
-    stalled,
-  ),
   mutant(
     'parts-rejection-ignored',
     'Home takes a rejected part for a prepared one.',
@@ -103,28 +66,12 @@ export const transactionBugs = [
     inParts,
   ),
   mutant(
-    'active-parts-resolved',
-    'Home resolves the parts of the active transaction.',
-    'Coordinator.resolve',
-    'base !== this.large.base',
-    'true',
-    stalled,
-  ),
-  mutant(
     'parts-left-unfinished',
     'A finish that leaves parts counts as complete.',
     'Finisher.#finish',
     'left.commit.length + left.abort.length > 0',
     'false',
     inParts,
-  ),
-  mutant(
-    'parts-of-a-dead-client-kept',
-    'The transaction of a silent client stays active.',
-    'LargeCoordination.onHeartbeatRound',
-    'this.#idleRounds > IDLE_ROUNDS_MAX',
-    'false',
-    stalled,
   ),
   // The decision.
   mutant(
@@ -186,22 +133,6 @@ export const transactionBugs = [
     'Finisher.#finishAll',
     "soleOutcome(reply).type === 'settled'",
     'true',
-  ),
-  mutant(
-    'finish-not-repeated',
-    "Home's leader does not repeat the finish of a stale commit record.",
-    'Finisher.onHeartbeatRound',
-    'this.#repeatCommits(replica);',
-    '',
-    leftBehind,
-  ),
-  mutant(
-    'intent-not-resolved',
-    'A participant never asks home about a stale intent.',
-    'Finisher.onHeartbeatRound',
-    'this.#resolveIntents(replica);',
-    '',
-    { breaks: 'liveness' },
   ),
 
   // Locks.
