@@ -1,5 +1,6 @@
 /** An anchor names one position in the compiled code. Otherwise it fails, and says where its text is now. */
 import { describe, expect, it } from 'vitest';
+import { renamed } from './text-matches.js';
 
 interface Edit {
   readonly at: string;
@@ -8,6 +9,8 @@ interface Edit {
 }
 
 interface Place {
+  readonly at: string;
+  readonly renames: ReadonlyMap<string, string>;
   readonly url: string;
   readonly start: number;
   readonly end: number;
@@ -85,27 +88,42 @@ describe("a mutant's anchor", () => {
     expect(textAt({ at: 'Follower.#suffixStart', find: 'if (index > LIMIT) return 0;' })).toBe(lines);
   });
 
-  it('is refused if it is stale, with the current location of its text', () => {
-    const gone = { at: 'Follower.suffixStart', find: 'if (index > LIMIT) return 0;' };
-    expect(() => textAt(gone)).toThrow(
-      'nothing is called Follower.suffixStart any more; it is in Follower.#suffixStart (consensus/paxos/follower): if',
-    );
-    expect(() => textAt({ ...gone, at: 'Leader.#suffixStart' })).toThrow(
+  it.each([
+    ['method', { at: 'Follower.#firstIndex', find: 'return index;' }, 'Follower.#suffixStart'],
+    ['class', { at: 'Replica.suffixStart', find: 'index > LIMIT' }, 'Follower.#suffixStart'],
+    ['class and method', { at: 'Replica.#firstIndex', find: 'index > LIMIT' }, 'Follower.#suffixStart'],
+    ['file', { at: 'joinSegments', module: 'paxos/segments', find: 'segments.flat()' }, 'joinSegments'],
+  ])('follows a renamed %s', (_what, edit, at) => {
+    expect(locate(edit, declarations).at).toBe(at);
+    expect(textAt(edit)).toBe(edit.find);
+  });
+
+  it('follows a name in its text that the module no longer has, and renames it in the replacement', () => {
+    const edit = { at: 'Follower.length', find: 'this.#entries.length' };
+    expect(textAt(edit)).toBe('this.#log.length');
+    const { renames } = locate(edit, declarations);
+    expect(renamed("this.#entries.indexOf('#entries')", renames)).toBe("this.#log.indexOf('#entries')");
+  });
+
+  it('is refused if its declaration has other code, with the current location of its text', () => {
+    expect(() => textAt({ at: 'Leader.#suffixStart', find: 'if (index > LIMIT) return 0;' })).toThrow(
       'Leader.#suffixStart does not have its text; it is in Follower.#suffixStart (consensus/paxos/follower): if',
     );
     expect(() => textAt({ at: 'Leader', find: 'no such text' })).toThrow(
       'Leader does not have its text; no other declaration has it: no such text',
     );
+    // The module still has the name `first`, and neither name of the second text.
+    for (const find of ['first > LIMIT', 'count > MAX'])
+      expect(() => textAt({ at: 'Follower.#suffixStart', find })).toThrow('does not have its text');
   });
 
   it('is refused if it is ambiguous', () => {
-    expect(() => textAt({ at: 'Follower', find: 'return' })).toThrow('Follower has its text 3 times, not once: return');
+    expect(() => textAt({ at: 'Follower', find: 'return' })).toThrow('the text of Follower occurs 3 times');
+    expect(() => textAt({ at: 'Replica.#firstIndex', find: 'return index;' })).toThrow('occurs 2 times');
     expect(() => textAt({ at: 'joinSegments', find: 'return' })).toThrow(
-      'joinSegments is declared 2 times; say with `module` which one is meant: consensus/paxos/follower, consensus/paxos/leader',
+      'occurs 2 times, in joinSegments (consensus/paxos/follower), joinSegments (consensus/paxos/leader): return',
     );
-    expect(textAt({ at: 'joinSegments', module: 'paxos/leader', find: 'segments.flat()' })).toBe('segments.flat()');
-    expect(() => textAt({ at: 'joinSegments', module: 'axos/leader', find: 'return' })).toThrow(
-      'nothing is called joinSegments of axos/leader any more',
-    );
+    expect(locate({ at: 'joinSegments', module: 'paxos/leader', find: 'return' }, declarations).url).toMatch(/leader/);
+    expect(() => textAt({ at: 'joinSegments', module: 'axos/leader', find: 'return' })).toThrow('occurs 2 times');
   });
 });

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { locate } from './anchors.js';
+import { renamed } from './text-matches.js';
 
 export function changedSources(bug) {
   return Object.fromEntries(
@@ -23,7 +24,10 @@ export function changesByModule(bugs) {
 
 function changesOf({ name, edits }) {
   try {
-    return edits.map((edit) => ({ ...locate(edit), replace: edit.replace, bug: name }));
+    return edits.map((edit) => {
+      const place = locate(edit);
+      return { ...place, replace: renamed(edit.replace, place.renames), bug: name };
+    });
   } catch (error) {
     throw new Error(`mutant ${name}: ${error.message}`, { cause: error });
   }

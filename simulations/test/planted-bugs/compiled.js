@@ -5,18 +5,8 @@ export const root = new URL('../../../', import.meta.url);
 
 /** The folders that mutants may edit. */
 const CORES = [
-  'packages/common/dist/',
-  'packages/consensus/dist/',
-  'packages/linearizability/dist/',
-  'packages/server/dist/core/',
-  'packages/client/dist/core/',
-  'packages/client/dist/records/',
-  'packages/redis/dist/execution/transaction/',
-  // The simulator's own code.
-  'simulations/dist/faults/',
-  'simulations/dist/workload/',
-  'simulations/dist/world/',
-  'simulations/dist/checkers/',
+  ...['common', 'consensus', 'linearizability', 'server', 'client', 'redis'].map((name) => `packages/${name}/dist/`),
+  'simulations/dist/',
 ];
 
 export function coreModules() {

@@ -22,7 +22,7 @@ import { byExhaustiveSearch } from './by-exhaustive-search.js';
 import { byKnownBad } from './by-known-bad.js';
 import { bySimulation } from './by-simulation.js';
 import { byTest } from './by-test.js';
-import { whyStale } from './check.js';
+import { renamesOf, whyStale } from './check.js';
 import { summary, writeReport } from './report.js';
 import { failuresOf, hasTurn, SAMPLE_BUDGET_SECONDS, turnOfCommit, TURNS } from './sample.js';
 
@@ -84,6 +84,9 @@ for (const { method, mutants, run, isSampled } of methods) {
     const detail = isDuplicate ? 'another mutant has this name' : whyStale(mutant);
     if (detail === undefined) chosen.push(mutant);
     else report({ mutant, status: 'stale', detail });
+  }
+  for (const mutant of options.check ? chosen : []) {
+    for (const rename of renamesOf(mutant)) print(`followed ${mutant.name}: ${rename}`);
   }
   applicable += chosen.length;
   const isDue = (mutant) => !isSampled || options.sample === undefined || hasTurn(mutant, mutants, options.sample);
