@@ -78,7 +78,7 @@ it("refuses the record from a token with prefixes, and lets a reader's backup su
   const backUpAs = async (role: 'reader' | 'writer') => {
     await node.createToken(role, role);
     const flags = ['--ca-file', security.file('ca.crt'), '--token-file', security.file(`${role}.token`)];
-    await client(node, ...flags, 'backup', bench.directory(`${role}.kvorum`));
+    await client(node, ...flags, 'backup', bench.directory(`${role}.kvorum`), '--no-tokens', '--no-settings');
     return (await recordOn(node)).takenMs;
   };
   expect(await backUpAs('reader')).toBeNull();
