@@ -1,4 +1,4 @@
-import type { GroupReply } from '@kvorum/common';
+import type { ExecuteRequest, GroupReply } from '@kvorum/common';
 import type { ReadBudget } from './read-budget.ts';
 
 /** Receives the single reply to a request. */
@@ -11,3 +11,6 @@ export interface Waiter {
   /** Bounds the replies of reads. */
   readonly budget?: ReadBudget | undefined;
 }
+
+/** Passes a write on from one stage of admission to the next (admission.ts). */
+export type NextStage = (request: ExecuteRequest, waiter: Waiter) => void;

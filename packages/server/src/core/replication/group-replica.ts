@@ -5,11 +5,20 @@
  * State: the inputs since the last step, and the waiter of each ticket. Invariant: each request is answered once, at
  * the latest when the replica is closed.
  */
-import type { GroupId, GroupLayout, GroupRequest, Layout, LogFields, NodeId, Version, Writer } from '@kvorum/common';
-import { hostsOf, isRead, NumberMap } from '@kvorum/common';
+import type {
+  GroupId,
+  GroupLayout,
+  GroupReply,
+  GroupRequest,
+  Layout,
+  LogFields,
+  NodeId,
+  Version,
+  Writer,
+} from '@kvorum/common';
+import { hostsOf, isRead, NumberMap, operationsIn } from '@kvorum/common';
 import { extended } from '@kvorum/common/internal';
 import type { LogTypes, Term } from '@kvorum/consensus';
-import { passIntentWaits, passReservations } from './admission/admit-request.ts';
 import { IntentWaits } from './admission/intent-waits.ts';
 import { Reservations } from './admission/reservations.ts';
 import { noAnswer } from '../messages/replies.ts';
@@ -74,8 +83,6 @@ export class GroupReplica {
   readonly reservations: Reservations | undefined;
   /** Undefined unless the replica has a log. @internal */
   readonly cuts: Cuts | undefined;
-  /** The number of operations submitted since `takeOperations`. @internal */
-  operations = 0;
   readonly #replica: Replica;
   /** The same replica if it is a log replica. Any other gets a step for every input, and cannot be paused. */
   readonly #logReplica: LogReplica<LogTypes> | undefined;
@@ -87,6 +94,8 @@ export class GroupReplica {
   #isAwake = false;
   #waiting = new NumberMap<Waiting>();
   #lastTicket = 0;
+  /** The number of operations submitted since `takeOperations`. */
+  #operations = 0;
 
   /** Throws CorruptRecord or UnknownFormat when what is on disk cannot be used. */
   constructor(protocol: ReplicationProtocol, seat: Omit<ReplicaSeat, 'awaited'>, host: ReplicaHost) {
@@ -115,7 +124,6 @@ export class GroupReplica {
           ...this.#waiting.values().map(({ request }) => request),
           ...(this.intentWaits?.requests ?? []),
         ],
-        pass: (request, waiter) => passIntentWaits(this, request, waiter),
         served: () => ({ node: seat.self, ballot: this.term.number, revision: this.logState?.revision ?? 0 }),
         wake: () => host.wake(seat.group),
       });
@@ -250,18 +258,14 @@ export class GroupReplica {
 
   /** Returns the number of operations submitted since the last call. */
   takeOperations(): number {
-    const operations = this.operations;
-    this.operations = 0;
+    const operations = this.#operations;
+    this.#operations = 0;
     return operations;
   }
 
-  /** Admits a request that has passed the node's guards, or needs none. */
+  /** Queues a request for the next step. A write must have passed admission. */
   submit(request: GroupRequest, waiter: Waiter): void {
-    passReservations(this, request, waiter);
-  }
-
-  /** Queues an admitted request for the next step. @internal */
-  enqueue(request: GroupRequest, waiter: Waiter): void {
+    this.#operations += operationsIn(request);
     this.#start({ request, waiter, isRerun: false });
   }
 
@@ -318,7 +322,7 @@ export class GroupReplica {
   /** Steps the protocol once with all queued inputs, and answers the finished requests. `nowMs` is monotonic time. */
   turn(nowMs: number, share = 1): ReplicaEffects {
     // The writes that have waited for a commit share its entry.
-    if (this.reservations?.isEmpty === false) this.reservations.advance();
+    if (this.reservations?.isActive === true) this.reservations.advance();
     const inputs = this.#inputs;
     this.#inputs = [];
     this.#isAwake = false;
@@ -327,17 +331,17 @@ export class GroupReplica {
     for (const { ticket, reply } of effects.outcomes) {
       const waiting = this.#waiting.get(ticket);
       this.#waiting.delete(ticket);
-      if (waiting?.isRerun === false && this.intentWaits !== undefined)
+      if (waiting?.isRerun === false && this.intentWaits !== undefined && beginsWithRefusal(reply))
         this.intentWaits.answer(waiting.request, waiting.waiter, reply);
       else waiting?.waiter.reply(reply);
     }
-    this.intentWaits?.release();
+    if (this.intentWaits?.isActive === true) this.intentWaits.release();
     for (const event of effects.events) {
       if (event.type === 'split') this.reservations?.clear();
       this.#host.onEvent(this.group, event);
     }
     if (effects.again) this.#host.wake(this.group);
-    if (this.reservations?.isEmpty !== false) return effects;
+    if (this.reservations?.isActive !== true) return effects;
     if (!this.serves) this.reservations.clear();
     return { ...effects, wakeAtMs: Math.min(effects.wakeAtMs ?? Infinity, this.reservations.advance()) };
   }
@@ -373,4 +377,9 @@ export class GroupReplica {
     this.#waiting.delete(ticket);
     return undefined;
   }
+}
+
+/** Only such a reply can tell that an intent has blocked the whole request. */
+function beginsWithRefusal(reply: GroupReply): boolean {
+  return (reply.type === 'results' ? reply.results[0] : reply)?.type === 'refused';
 }

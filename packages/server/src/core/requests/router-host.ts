@@ -35,7 +35,7 @@ export interface RouterHost {
   readBudgetOf(peer: NodeId): ReadBudget;
   /**
    * Takes a request for this node's replica. `type` is that of its only command, if that has been read. See
-   * admit-request.ts.
+   * admission.ts.
    */
   admit(replica: GroupReplica, request: GroupRequest, waiter: Waiter, type?: OperationType): void;
   /** Serves a read of a pin that this node holds for the coordinator `from`. */

@@ -21,7 +21,8 @@ import type { CancelTimer, Command, ExecuteRequest, GroupReply, GroupRequest, Ve
 import { bytesToMapKey, CommandCursor, METADATA_GROUP, unwrapped } from '@kvorum/common';
 import type { GroupUse, QuotaStatus, Use } from '@kvorum/common/internal';
 import { addUse, isHidden, isSlackCheck, noUse } from '@kvorum/common/internal';
-import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
+import type { GroupReplica } from '../../replication/group-replica.ts';
+import type { NextStage, Waiter } from '../../messages/waiter.ts';
 import { soleCommand, soleOutcome } from '../../messages/sole-command.ts';
 import { notLeader, refusal } from '../../messages/replies.ts';
 import { refuseUnlessRepeat } from '../../replication/admission/refuse-unless-repeat.ts';
@@ -40,6 +41,7 @@ interface Write {
   readonly tables: CoordinationView;
   readonly request: DecideRequest;
   readonly waiter: Waiter;
+  readonly next: NextStage;
   readonly arrivedMs: number;
   roundsLeft: number;
   prefetcher: Prefetcher | undefined;
@@ -82,24 +84,28 @@ export class QuotaGuard {
     return this.#surveyor.accounts.all.map(({ status }) => status);
   }
 
-  /**
-   * Returns false if no quota can concern the request. Otherwise submits it to its replica, at once or later, or
-   * answers it.
-   */
-  take(replica: GroupReplica, request: GroupRequest, waiter: Waiter): boolean {
-    const tables = this.#host.layout().quotas && replica.logState?.coordination;
-    if (tables === undefined || request.group === METADATA_GROUP) return false;
-    if (request.type === 'read' && request.query.type === 'quota-use' && request.query.isExact) {
-      this.#surveyor.serveExact(replica, request, waiter);
-      return true;
-    }
-    if (request.type !== 'execute' || isCleanup(request)) return false;
+  /** Serves a query of the quotas' use. */
+  read(replica: GroupReplica, request: Extract<GroupRequest, { type: 'read' }>, waiter: Waiter): void {
+    const isExact = request.query.type === 'quota-use' && request.query.isExact;
+    if (isExact && this.#tablesOf(replica) !== undefined) this.#surveyor.serveExact(replica, request, waiter);
+    else replica.submit(request, waiter);
+  }
+
+  /** The guard's stage of admission. */
+  take(replica: GroupReplica, request: ExecuteRequest, waiter: Waiter, next: NextStage): void {
+    const tables = this.#tablesOf(replica);
+    if (tables === undefined || isCleanup(request)) return next(request, waiter);
     const arrivedMs = this.#host.clock.monotonicMs();
-    const write = { replica, tables, request, waiter, arrivedMs, roundsLeft: WAIT_ROUNDS_MAX, prefetcher: undefined };
-    if (this.#waiting.size > 0 && this.#waiting.get(queueOf(write))?.push(write) !== undefined) return true;
+    const roundsLeft = WAIT_ROUNDS_MAX;
+    const write = { replica, tables, request, waiter, next, arrivedMs, roundsLeft, prefetcher: undefined };
+    if (this.#waiting.size > 0 && this.#waiting.get(queueOf(write))?.push(write) !== undefined) return;
     if (!this.#decide(write)) this.#waiting.set(queueOf(write), [write]);
     this.#survey();
-    return true;
+  }
+
+  /** The replica's tables; undefined if no quota can concern them. */
+  #tablesOf({ group, logState }: GroupReplica): CoordinationView | undefined {
+    return group === METADATA_GROUP ? undefined : this.#host.layout().quotas && logState?.coordination;
   }
 
   onHeartbeatRound(): void {
@@ -156,7 +162,7 @@ export class QuotaGuard {
 
   /** Returns false if the write must wait. */
   #decide(write: Write): boolean {
-    const { replica, request, waiter } = write;
+    const { replica, request, waiter, next } = write;
     if (this.#host.replicas.get(request.group) !== replica || (!replica.serves && replica.leader !== this.#host.self)) {
       waiter.reply(notLeader(request.group, replica.leader));
       return true;
@@ -166,7 +172,7 @@ export class QuotaGuard {
     if (judgement?.verdict === 'admit') this.#admit(write, judgement.growth);
     // A coordinator looks for an earlier result itself.
     else if (typeof verdict === 'object' && request.intentUses !== undefined) waiter.reply(verdict);
-    else if (typeof verdict === 'object') refuseUnlessRepeat(this.#host, replica, request, verdict, waiter);
+    else if (typeof verdict === 'object') refuseUnlessRepeat(this.#host, replica, request, verdict, waiter, next);
     else if (verdict === 'blocked') {
       // Waiting for an outage would leave the outcome unknown at the sender's deadline.
       this.#wanted = 'wait-for-exact';
@@ -246,8 +252,8 @@ export class QuotaGuard {
     return new Map(this.#surveyor.accounts.all.map((account) => [account, netOf(account)]));
   }
 
-  #admit({ replica, tables, request, waiter }: Write, { byQuota, offsetting }: Growth<QuotaAccount>): void {
-    if (byQuota.size + offsetting.size === 0) return replica.submit(request, waiter);
+  #admit({ replica, tables, request, waiter, next }: Write, { byQuota, offsetting }: Growth<QuotaAccount>): void {
+    if (byQuota.size + offsetting.size === 0) return next(request, waiter);
     for (const [account, use] of byQuota) if (account.charge(request.group, use)) this.#wanted ??= 'wait';
     /** The revision of the write's intent, or 0. Undefined until the write is answered. */
     let intent: Version | undefined;
@@ -259,7 +265,7 @@ export class QuotaGuard {
       intent = outcome.type === 'verdict' && request.session === 0 ? (outcome.intents[0]?.revision ?? 0) : 0;
       waiter.reply(answer);
     };
-    replica.submit(request, { reply });
+    next(request, { reply });
   }
 
   /**

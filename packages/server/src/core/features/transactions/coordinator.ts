@@ -27,6 +27,7 @@ const REFUSED_ROUNDS = 5;
 const STOPPED = refusal('unavailable', 'this node is closing its replicas');
 
 export class Coordinator {
+  readonly finisher: Finisher;
   readonly large: LargeQueue;
   readonly #node: TransactionHost;
   readonly #dependencies: CoordinationDependencies;
@@ -53,7 +54,8 @@ export class Coordinator {
       unknown: count('unknown'),
     };
     this.#node = node;
-    this.#dependencies = { host, finisher: new Finisher(host), attempts };
+    this.finisher = new Finisher(host);
+    this.#dependencies = { host, finisher: this.finisher, attempts };
     this.large = new LargeQueue(this.#dependencies);
   }
 
@@ -63,7 +65,7 @@ export class Coordinator {
   }
 
   onHeartbeatRound(): void {
-    this.#dependencies.finisher.onHeartbeatRound();
+    this.finisher.onHeartbeatRound();
     this.large.onHeartbeatRound();
     for (const [name, refused] of this.#refused) {
       refused.roundsLeft -= 1;
@@ -76,12 +78,7 @@ export class Coordinator {
   stop(): void {
     this.#isStopped = true;
     // This ends the delay, and sends nothing. The next leaders repeat the finishes.
-    this.#dependencies.finisher.sendDelayed();
-  }
-
-  /** Must precede the admission of every request at this node. */
-  beforeRequest(): void {
-    this.#dependencies.finisher.sendDelayed();
+    this.finisher.sendDelayed();
   }
 
   /** Takes a `distributed` command for a group that this node leads. */
@@ -117,7 +114,7 @@ export class Coordinator {
     const intents = command.intents.filter(({ revision, base }) =>
       command.kind === 'part'
         ? base !== this.large.base
-        : !this.#dependencies.finisher.isFinishing({ group: command.group, revision }) &&
+        : !this.finisher.isFinishing({ group: command.group, revision }) &&
           !running.some((each) => each.mayOwn(command.group, revision, base)),
     );
     if (intents.length === 0) waiter.reply(refusal('busy', 'the transactions are still running'));

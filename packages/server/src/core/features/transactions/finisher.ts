@@ -43,6 +43,8 @@ const FORGET_ALONG_ROUNDS = 10;
 const DELAY_MS_MAX = 10;
 
 export class Finisher {
+  /** Whether finishes wait under rule 6. `sendDelayed` must then precede the admission of any request. */
+  isDelaying = false;
   readonly #host: TransactionHost;
   readonly #fates: Fate[] = [];
   readonly #onSent: (() => void)[] = [];
@@ -118,6 +120,7 @@ export class Finisher {
     if (this.#isDue) return;
     const { clock } = this.#host;
     if (this.#host.mayDelayFinish(fate.group)) {
+      this.isDelaying = true;
       this.#cancelDelay ??= clock.setTimer(DELAY_MS_MAX, () => this.sendDelayed());
       return;
     }
@@ -128,12 +131,13 @@ export class Finisher {
 
   /** Sends the finishes that wait under rule 6, ahead of whatever this node sends to their groups next. */
   sendDelayed(): void {
-    if (this.#cancelDelay === undefined) return;
+    if (!this.isDelaying) return;
     this.#endDelay();
     this.#sendFates();
   }
 
   #endDelay(): void {
+    this.isDelaying = false;
     this.#cancelDelay?.();
     this.#cancelDelay = undefined;
   }

@@ -18,13 +18,14 @@
  *
  * State: the peers' last reports, and the bytes of the growing writes that were admitted and that have completed.
  */
-import type { GroupId, GroupReply, GroupRequest, NodeId } from '@kvorum/common';
+import type { ExecuteRequest, GroupId, GroupReply, NodeId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { DISK_REFUSAL } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../../messages/peer-protocol.ts';
+import type { Refused } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
 import type { GuardedReplica } from './guarded-replica.ts';
-import type { Waiter } from '../../messages/waiter.ts';
+import type { NextStage, Waiter } from '../../messages/waiter.ts';
 import { growingCommands, onlyDeletes } from '../../state/growing-commands.ts';
 import { describeBytes } from '../../storage/describe-bytes.ts';
 import type { AppliedStateStorage, DiskSpace } from '../../storage/storage-ports.ts';
@@ -82,6 +83,8 @@ const REPORT_ROUNDS = 10;
 const BRIEF_SUSPICION_MS = 2000;
 
 export class DiskGuard {
+  /** Whether this node's disk was full or had less than ample space in the last round, or a peer has reported so. */
+  isSpaceScarce = true;
   readonly #host: DiskGuardHost;
   readonly #reports = new Map<NodeId, PeerSpace>();
   readonly #spareForHistory = new Map<GroupId, number>();
@@ -132,49 +135,44 @@ export class DiskGuard {
     return this.#isCrowded(ENTRY_TOMBSTONE_BYTES * expiring.length);
   }
 
-  /**
-   * Returns the waiter with which the request may proceed to its replica. Otherwise the guard answers it, or submits it
-   * later (rule 5).
-   */
-  admit(replica: GuardedReplica, request: GroupRequest, waiter: Waiter): Waiter | undefined {
-    if (request.type !== 'execute' && request.type !== 'open-session') return waiter;
-    const { group } = request;
-    if (this.#host.leadsReadOnly(replica)) {
-      const cause = `the disk of ${nodeName(this.#host.self)} is full, so group ${group} serves only reads`;
-      waiter.reply(refusal('unavailable', `${cause}; free disk space or raise the quota`));
-      return undefined;
-    }
-    const isWatched = !this.#isAmple || this.isLow || this.#reports.size > 0;
-    if (!isWatched || this.#host.space === undefined || request.type !== 'execute' || group === METADATA_GROUP)
-      return waiter;
-    if (onlyDeletes(request.commands) && this.shouldPaceDeletes(group)) {
-      waiter.reply(refusal('busy', `group ${group} is reclaiming the disk space of earlier deletes; retry later`));
-      return undefined;
-    }
-    if (growingCommands(request.commands).next().done === true) return waiter;
+  /** Rule 8. */
+  refusalIfReadOnly(replica: GuardedReplica): Refused | undefined {
+    if (!this.#host.leadsReadOnly(replica)) return undefined;
+    const cause = `the disk of ${nodeName(this.#host.self)} is full, so group ${replica.group} serves only reads`;
+    return refusal('unavailable', `${cause}; free disk space or raise the quota`);
+  }
+
+  /** The guard's stage of admission. */
+  take(replica: GuardedReplica, request: ExecuteRequest, waiter: Waiter, next: NextStage): void {
+    const { group, commands } = request;
+    const readOnly = this.refusalIfReadOnly(replica);
+    if (readOnly !== undefined) return waiter.reply(readOnly);
+    if (this.#host.space === undefined || group === METADATA_GROUP) return next(request, waiter);
+    if (onlyDeletes(commands) && this.shouldPaceDeletes(group))
+      return waiter.reply(
+        refusal('busy', `group ${group} is reclaiming the disk space of earlier deletes; retry later`),
+      );
+    if (growingCommands(commands).next().done === true) return next(request, waiter);
     const low = this.#blockingMembers(replica);
-    if (low.length > 0) {
-      refuseUnlessRepeat(this.#host, replica, request, this.#refusalFor(low, group), waiter);
-      return undefined;
-    }
+    if (low.length > 0)
+      return refuseUnlessRepeat(this.#host, replica, request, this.#refusalFor(low, group), waiter, next);
     if (!this.#hasSpace(replica)) {
       this.#flush();
-      waiter.reply(refusal('busy', `group ${group} is nearly out of disk space; retry later`));
-      return undefined;
+      return waiter.reply(refusal('busy', `group ${group} is nearly out of disk space; retry later`));
     }
-    const { weight } = request.commands;
+    const { weight } = commands;
     this.#admittedBytes += weight;
-    return {
-      reply: (reply) => {
-        this.#completedBytes += weight;
-        waiter.reply(reply);
-      },
+    const reply = (answer: GroupReply): void => {
+      this.#completedBytes += weight;
+      waiter.reply(answer);
     };
+    next(request, { reply });
   }
 
   onReport(from: NodeId, report: SpaceReport): void {
     const emptyReports = report.spareBytes > 0 ? 0 : (this.#reports.get(from)?.emptyReports ?? 0) + 1;
     this.#reports.set(from, { report, emptyReports, completedBytes: this.#completedBytes, roundsLeft: REPORT_ROUNDS });
+    this.isSpaceScarce = true;
   }
 
   onHeartbeatRound(): void {
@@ -188,6 +186,7 @@ export class DiskGuard {
     if (spareBytes === 0 && this.#hadSpace) this.#host.flusher.trimLogs();
     this.#hadSpace = spareBytes > 0;
     this.#isAmple = spareBytes >= AMPLE_BYTES;
+    this.isSpaceScarce = !this.#isAmple || this.#reports.size > 0 || this.#host.isDiskFull();
     const wasLimited = this.#spareForHistory.size > 0;
     if (wasLimited || !this.#isAmple || this.#reports.size > 0) this.#limitEntries(spareBytes);
     if (this.#isAmple) return;

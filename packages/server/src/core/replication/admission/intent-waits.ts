@@ -57,6 +57,8 @@ const STUCK_ROUNDS = 10;
 const WAITS_MAX = 4096;
 
 export class IntentWaits {
+  /** True from the first wait until `release` finds none left. */
+  isActive = false;
   readonly #state: CoordinationView;
   readonly #seat: Seat;
   readonly #submit: Submit;
@@ -85,7 +87,7 @@ export class IntentWaits {
 
   /** Rule 2. Returns false if the new request may run now. */
   holdBack(request: GroupRequest, waiter: Waiter): boolean {
-    if (this.#waits.length === 0) return false;
+    if (this.isEmpty) return false;
     const prepare = prepareIn(request);
     if (prepare === undefined) return false;
     const wanted = this.#locksOf(prepare);
@@ -104,7 +106,8 @@ export class IntentWaits {
 
   /** Runs the requests that no longer have to wait. */
   release(): void {
-    if (this.#waits.length === 0) return;
+    this.isActive = !this.isEmpty;
+    if (!this.isActive) return;
     this.#wanted = new LockUnion();
     for (const wait of this.#waits) {
       if (!this.#state.intents.has(wait.blocker)) this.#findBlocker(wait);
@@ -141,6 +144,7 @@ export class IntentWaits {
     const blocker = this.#blockerOf(wanted);
     if (this.#waits.length >= WAITS_MAX || blocker <= (this.#revisions[STUCK_ROUNDS] ?? 0)) return false;
     mark('waited-for-intent');
+    this.isActive = true;
     const prepare = prepareIn(request);
     const beganMs = this.#seat.clock.monotonicMs() - (prepare?.ageMs ?? Infinity);
     const wait = {

@@ -15,7 +15,7 @@
  * State: the groups that wait under rules 2 and 3, and those that go next. Invariant: while a group waits, a flush or a
  * WAL write is in flight.
  */
-import type { CommandCursor, GroupId, GroupRequest, Layout, Limits } from '@kvorum/common';
+import type { CommandCursor, ExecuteRequest, GroupId, Layout, Limits } from '@kvorum/common';
 import { METADATA_GROUP, nodeName, RETRY_AFTER_MS_MAX } from '@kvorum/common';
 import { shareOf } from '@kvorum/common/internal';
 import type { Refused } from '../../messages/replies.ts';
@@ -64,9 +64,9 @@ export class MemoryGuard {
     this.#host = host;
   }
 
-  /** The refusal of a request under rules 1 and 4; undefined if it is admitted. */
-  refusalOf(replica: Pick<GuardedReplica, 'logState'>, request: GroupRequest): Refused | undefined {
-    if (request.type !== 'execute' || request.group === METADATA_GROUP) return undefined;
+  /** The refusal of a write under rules 1 and 4; undefined if it is admitted. */
+  refusalOf(replica: Pick<GuardedReplica, 'logState'>, request: ExecuteRequest): Refused | undefined {
+    if (request.group === METADATA_GROUP) return undefined;
     const { commands, group } = request;
     const isBehind = this.#exceeds(commands.weight > SMALL_REQUEST_BYTES ? LARGE_SHARE : SMALL_SHARE);
     const fullHost = this.#host.budgets.limitsOf(group)?.fullHost;

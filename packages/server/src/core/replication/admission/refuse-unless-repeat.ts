@@ -1,7 +1,7 @@
 /** Refuses a write for lack of space so that `not-applied` also holds for its earlier attempts. Stateless. */
 import type { ExecuteRequest, GroupId, GroupReply } from '@kvorum/common';
 import type { GuardedReplica } from './guarded-replica.ts';
-import type { Waiter } from '../../messages/waiter.ts';
+import type { NextStage, Waiter } from '../../messages/waiter.ts';
 import { refusal } from '../../messages/replies.ts';
 import { Prefetcher } from '../../storage/prefetcher.ts';
 import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
@@ -12,7 +12,7 @@ interface Host {
 }
 
 /**
- * Has a quorum confirm the leader, and then submits a write that the group has seen before, or refuses it. The result
+ * Has a quorum confirm the leader, and then passes on a write that the group has seen before, or refuses it. The result
  * of an idempotency key may be cold; the leader is then confirmed again once it is loaded.
  */
 export function refuseUnlessRepeat(
@@ -21,13 +21,14 @@ export function refuseUnlessRepeat(
   request: ExecuteRequest,
   refused: GroupReply,
   waiter: Waiter,
+  next: NextStage,
 ): void {
   const { logState } = replica;
   if (logState === undefined) return waiter.reply(refused);
   const reply = (confirmation: GroupReply): void => {
     if (confirmation.type === 'refused') return waiter.reply(confirmation);
     const found = prefetcher.read(() => ({ isRepeat: logState.isRepeat(request) }));
-    if (found?.isRepeat === true) replica.submit(request, waiter);
+    if (found?.isRepeat === true) next(request, waiter);
     else if (found !== undefined) waiter.reply(refused);
   };
   const { group } = request;

@@ -37,13 +37,12 @@ import { refusePart } from './refuse-part.ts';
 import type { StageSeat } from './stage-seat.ts';
 import { ReservationGaps } from './reservation-gaps.ts';
 import { soleCommand } from '../../messages/sole-command.ts';
-import type { Waiter } from '../../messages/waiter.ts';
+import type { NextStage, Waiter } from '../../messages/waiter.ts';
 import { commandsOf, conditionallyWrittenBy, exclusively, writtenBy, writtenByCommand } from './written-keys.ts';
 
 export interface ReservationHost {
   /** The requests that have passed and are not answered yet. */
   inFlight(): GroupRequest[];
-  pass(request: GroupRequest, waiter: Waiter): void;
   served(): Served;
   /** Schedules a step of the replica, which calls `advance` before and after it. */
   wake(): void;
@@ -66,6 +65,7 @@ interface Reservation {
 interface Write {
   readonly request: ExecuteRequest;
   readonly waiter: Waiter;
+  readonly next: NextStage;
   readonly locks: readonly Locks[];
   readonly isPrepare: boolean;
   /** When it stops waiting. A prepare is then refused (rule 6), and another write passes. */
@@ -98,6 +98,8 @@ const WAITS = { code: 'busy', message: 'a transaction has reserved the key; retr
 const HELD = refusal(WAITS.code, WAITS.message);
 
 export class Reservations {
+  /** True from a request that names a reservation until `advance` finds nothing left. */
+  isActive = false;
   readonly #state: CoordinationView;
   readonly #seat: Seat;
   readonly #host: ReservationHost;
@@ -124,16 +126,17 @@ export class Reservations {
     return this.#reservations.size + this.#writes.length + this.#gaps.size + this.#holds.size === 0;
   }
 
-  /** Returns false if the request concerns no reservation, and may pass. */
-  take(request: ExecuteRequest, waiter: Waiter): boolean {
-    if (request.reservation === undefined) return !this.isEmpty && this.#holdBack(request, waiter);
+  /** Returns false if the request may pass now. Otherwise it is answered, or handed to `next` later or in part. */
+  take(request: ExecuteRequest, waiter: Waiter, next: NextStage): boolean {
+    if (request.reservation === undefined) return !this.isEmpty && this.#holdBack(request, waiter, next);
+    this.isActive = true;
     const name = `${request.principal ?? 0} ${request.reservation}`;
     const command = soleCommand(request)?.decode();
     this.#host.wake();
     if (command?.type !== 'reserve') {
       this.#end(name);
       this.#gaps.onUsed(name, this.#seat.clock.monotonicMs());
-      return this.#holdBack(request, waiter);
+      return this.#holdBack(request, waiter, next);
     }
     const locks = { shared: command.reads.map(keyLock), exclusive: command.writes.map(keyLock) };
     // Only a coordinator has no session.
@@ -162,6 +165,7 @@ export class Reservations {
     this.#activate(gaps.kept, nowMs);
     this.#grant(nowMs);
     this.#state.invariants.audit(this);
+    this.isActive = !this.isEmpty;
     let nextMs = Math.min(gaps.nextMs, holdEndsMs);
     for (const reservation of this.#reservations.values())
       nextMs = Math.min(nextMs, reservation.endsAtMs, pollEndOf(reservation));
@@ -250,7 +254,7 @@ export class Reservations {
   }
 
   /** Returns false if the write may pass now. */
-  #holdBack(request: ExecuteRequest, waiter: Waiter): boolean {
+  #holdBack(request: ExecuteRequest, waiter: Waiter, next: NextStage): boolean {
     const nowMs = this.#seat.clock.monotonicMs();
     const commands = commandsOf(request);
     const [command] = commands as [Command];
@@ -277,13 +281,14 @@ export class Reservations {
       (isPrepare && (command.ageMs === undefined || request.reservation !== undefined))
     )
       waiter.reply(IN_CONFLICT);
-    else if (isBlocked.includes(false)) this.#host.pass(...refusePart(request, waiter, isBlocked, WAITS));
+    else if (isBlocked.includes(false)) next(...refusePart(request, waiter, isBlocked, WAITS));
     else if (this.#writeBytes >= this.#seat.limits.pendingBytesMax) waiter.reply(refusal(WAITS.code, WAITS.message));
     else {
       mark('waited-for-reservation');
       for (const key of new Set(commands.flatMap(conditionallyWrittenBy)))
         this.#gaps.onLoss(request.session, key, nowMs);
-      this.#keepWaiting({ request, waiter, locks, isPrepare, dueMs: nowMs + (isPrepare ? BRIEF_MS : WAIT_MS_MAX) });
+      const dueMs = nowMs + (isPrepare ? BRIEF_MS : WAIT_MS_MAX);
+      this.#keepWaiting({ request, waiter, next, locks, isPrepare, dueMs });
       if (isPrepare) this.#host.wake();
     }
     return true;
@@ -294,12 +299,12 @@ export class Reservations {
     const writes = this.#writes;
     [this.#writes, this.#writeBytes, this.#awaited] = [[], 0, new LockUnion()];
     for (const write of writes) {
-      const { request, waiter, locks, isPrepare, dueMs } = write;
+      const { request, waiter, next, locks, isPrepare, dueMs } = write;
       const isBlocked = locks.some((each) => this.#isTaken(each));
       if (locks.some((each) => this.#holds.blocks(each))) waiter.reply(HELD);
       else if (isBlocked && nowMs < dueMs) this.#keepWaiting(write);
       else if (isBlocked && isPrepare) waiter.reply(IN_CONFLICT);
-      else this.#host.pass(request, waiter);
+      else next(request, waiter);
     }
   }
 

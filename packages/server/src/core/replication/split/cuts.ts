@@ -83,11 +83,15 @@ export class Cuts {
     return this.#isWaiting;
   }
 
-  /** Rules 1 and 5. Returns undefined for a write that takes the usual path. `type` is as for `admitRequest`. */
+  /** Whether the write, the state and the layout differ in their number of splits. */
+  concerns({ splits = 0 }: ExecuteRequest): boolean {
+    return splits !== this.#state.splits || splits !== this.#layoutSplits;
+  }
+
+  /** Rules 1 and 5, for a write that the cuts concern. Returns undefined if it takes the usual path. */
   judge(request: ExecuteRequest, type: OperationType | undefined): 'outdated' | Problem | undefined {
     const { splits = 0 } = request;
     const { group, splits: own } = this.#state;
-    if (splits === own && own === this.#layoutSplits) return undefined;
     if (isExemptFromSplits(soleCommand(request)?.type)) return undefined;
     if (splits < own) return 'outdated';
     const isEarly = splits > Math.min(own, this.#layoutSplits);

@@ -15,7 +15,7 @@ function countingLeader() {
     serves: true,
     term: { number: 1 },
     logState: { coordination: { keys: { without: () => new Map() } }, isRepeat: () => false },
-    submit: ({ type }, waiter) => (type === 'execute' ? outcomes.push('proposed') : waiter.reply({ type })),
+    submit: ({ type }, waiter) => waiter.reply({ type }),
   };
   const guard = new QuotaGuard({
     clock: { monotonicMs: () => nowMs, defer: (callback) => deferred.push(callback) },
@@ -42,7 +42,7 @@ function countingLeader() {
     const command = { type: 'put', key: encodeUtf8('q/new'), value: encodeUtf8('1') };
     const commands = encodeCommands([{ sequence: 1, command }]);
     const request = { type: 'execute', group: 1, session: 1, commands };
-    guard.take(replica, request, { reply: ({ code }) => outcomes.push(code) });
+    guard.take(replica, request, { reply: ({ code }) => outcomes.push(code) }, () => outcomes.push('proposed'));
     settle();
   };
   runRounds(12);

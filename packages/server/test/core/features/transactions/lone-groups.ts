@@ -15,7 +15,7 @@ import type {
 import { encodeCommands, groupOfKey, MetricsRegistry, unwrapped } from '@kvorum/common';
 import { ManualClock } from '@kvorum/testing';
 import { b, layoutOf, seatOf, text } from '@kvorum/test-support/core/values';
-import { admitRequest } from '../../../../src/core/replication/admission/admit-request.ts';
+import { Admission } from '../../../../src/core/features/admission.ts';
 import type { Waiter } from '../../../../src/core/replication/group-replica.ts';
 import { GroupReplica } from '../../../../src/core/replication/group-replica.ts';
 import { sequencePaxos } from '../../../../src/core/replication/protocols.ts';
@@ -137,7 +137,7 @@ export class LoneGroups {
   /** Hands the request in, and takes no turn. */
   enqueue(request: GroupRequest): Pending {
     const pending = new Pending();
-    this.#admit(request, pending);
+    this.admit(request, pending);
     return pending;
   }
 
@@ -198,10 +198,12 @@ export class LoneGroups {
     }
   }
 
-  /** Stands in for the router, on a disk with ample space. */
-  #admit(request: GroupRequest, waiter: Waiter): void {
-    const stages = { transactions: this.#coordinator, diskGuard: { admit: () => waiter } };
-    admitRequest(stages, this.replica(request.group), request, waiter, typeOf(request));
+  /** Stands in for the router, on a disk with ample space. The coordinator's own requests have no `type`. */
+  admit(request: GroupRequest, waiter: Waiter, type = typeOf(request)): void {
+    const memory = { refusalOf: () => undefined };
+    const guards = { transactions: this.#coordinator, memory, disk: { refusalIfReadOnly: () => undefined } };
+    const admission = new Admission({ logStorage: {}, layout: () => this.layout }, guards);
+    admission.admit(this.replica(request.group), request, waiter, type ?? undefined);
   }
 
   #newCoordinator(): Coordinator {
@@ -217,12 +219,12 @@ export class LoneGroups {
         sendToLeader: (request, waiter) =>
           this.#intercept(request, waiter, (to) => {
             if (this.down.has(request.group)) to.reply(notLeader(request.group, 0));
-            else this.#admit(request, to);
+            else this.admit(request, to);
           }),
-        admit: (replica, request, waiter) => {
+        admit: (_, request, waiter) => {
           const type = typeOf(request);
-          if (type !== 'decide' && type !== 'decide-parts' && type !== 'distributed') replica.submit(request, waiter);
-          else this.#intercept(request, waiter, (to) => replica.submit(request, to));
+          if (type !== 'decide' && type !== 'decide-parts' && type !== 'distributed') this.admit(request, waiter, null);
+          else this.#intercept(request, waiter, (to) => this.admit(request, to, null));
         },
       },
       new MetricsRegistry(),

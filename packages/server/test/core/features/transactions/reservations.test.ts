@@ -54,9 +54,7 @@ describe('a reservation', () => {
 
     groups.enqueue(groups.request(put(A, 'earlier')));
     let seen;
-    groups
-      .replica(1)
-      .submit({ ...groups.request(reserving([A])), reservation: 2 }, { reply: () => (seen = groups.values(A)) });
+    groups.admit({ ...groups.request(reserving([A])), reservation: 2 }, { reply: () => (seen = groups.values(A)) });
     groups.settle();
     expect(seen).toEqual(['earlier']);
   });

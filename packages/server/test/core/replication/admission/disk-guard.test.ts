@@ -4,7 +4,6 @@ import { defaultSettings, encodeCommands, MetricsRegistry, NO_EXPIRY } from '@kv
 import { MemoryStateStorage } from '@kvorum/testing';
 import { expect, it } from 'vitest';
 import { b } from '@kvorum/test-support/core/values';
-import { admitRequest } from '../../../../src/core/replication/admission/admit-request.ts';
 import type { GroupReplica, Waiter } from '../../../../src/core/replication/group-replica.ts';
 import { tickInMs } from '../../../../src/core/replication/ticks/ticker.ts';
 import { DiskGuard } from '../../../../src/core/replication/admission/disk-guard.ts';
@@ -45,9 +44,7 @@ function rig(low: readonly number[], down: readonly number[] = [], behind: reado
     members: [1, 2, 3],
     protocol: { traits: { leader: 'one' } },
     logState: { isRepeat: () => (stateStorage.get(1, key), group.isRepeat), expiryPacer },
-    submit: ({ type }: GroupRequest, waiter: Waiter) =>
-      type === 'revision' ? waiter.reply(group.confirmation) : void proposed.push(waiter),
-    enqueue: (_: GroupRequest, waiter: Waiter) => void proposed.push(waiter),
+    submit: (_: GroupRequest, waiter: Waiter) => waiter.reply(group.confirmation),
   } as unknown as GroupReplica;
   const flusher = { unwrittenBytes: 0, flushAll: (done: () => void) => done(), trimLogs: () => undefined };
   const stateStorage = new ColdStorage();
@@ -69,9 +66,8 @@ function rig(low: readonly number[], down: readonly number[] = [], behind: reado
     if (node !== 1) guard.onReport(node, { type: 'disk-space', isLow: true, isBacklogged: false, spareBytes: 0 });
   const outcome = (command: Command): string => {
     let code = 'proposed';
-    admitRequest({ diskGuard: guard }, replica, execute(command), {
-      reply: (reply) => (code = reply.type === 'refused' ? reply.code : reply.type),
-    });
+    const reply = (answer: GroupReply) => (code = answer.type === 'refused' ? answer.code : answer.type);
+    guard.take(replica, execute(command), { reply }, (_, waiter) => proposed.push(waiter));
     return code;
   };
   return {
@@ -197,7 +193,7 @@ it.each([
   const { guard, replica, replicas, stateStorage } = rig([1, 2, 3]);
   const replies: GroupReply[] = [];
   stateStorage.evictAll();
-  admitRequest({ diskGuard: guard }, replica, execute(put), { reply: (reply) => replies.push(reply) });
+  guard.take(replica, execute(put), { reply: (reply) => replies.push(reply) }, () => expect.unreachable());
   expect([replies, stateStorage.waits]).toEqual([[], []]);
   if (!isHosted) replicas.clear();
   stateStorage.load();

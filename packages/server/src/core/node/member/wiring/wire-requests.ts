@@ -5,7 +5,7 @@ import { QuotaGuard } from '../../../features/quotas/quota-guard.ts';
 import { UnlinkedNotes } from '../../../features/quotas/unlinked-notes.ts';
 import { Coordinator } from '../../../features/transactions/coordinator.ts';
 import { isLayoutChange } from '../../../layout/replicated-layout.ts';
-import { admitRequest } from '../../../replication/admission/admit-request.ts';
+import { Admission } from '../../../features/admission.ts';
 import { DiskGuard } from '../../../replication/admission/disk-guard.ts';
 import { MemberBudgets } from '../../../replication/admission/member-budgets.ts';
 import { MemoryGuard } from '../../../replication/admission/memory-guard.ts';
@@ -48,10 +48,8 @@ export function wireRequests({ ports, options, loop, upcalls }: Wiring, shared: 
     layout: () => shared.layout(),
   });
 
-  const admit: RouterHost['admit'] = (replica, request, waiter, type) => {
-    transactions.beforeRequest();
-    admitRequest(stages, replica, request, waiter, type);
-  };
+  const admit: RouterHost['admit'] = (replica, request, waiter, type) =>
+    admission.admit(replica, request, waiter, type);
   const waves = new SyncWaves(shared, incarnation * IDS_PER_INCARNATION);
   const transactions = new Coordinator(
     {
@@ -76,7 +74,8 @@ export function wireRequests({ ports, options, loop, upcalls }: Wiring, shared: 
   const quotaGuard = new QuotaGuard(quotaHost);
   const firstCounts = new FirstCounts(quotaHost, quietRounds);
   const unlinkedNotes = new UnlinkedNotes(quotaHost, quotaGuard);
-  const stages = { transactions, memoryGuard, diskGuard, quotaGuard };
+  const guards = { transactions, memory: memoryGuard, disk: diskGuard, quotas: quotaGuard };
+  const admission = new Admission({ ...shared, logStorage: ports.logStorage }, guards);
 
   const indexSweeper = new IndexSweeper({ ...shared, stateStorage: ports.stateStorage });
 
