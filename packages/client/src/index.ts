@@ -23,7 +23,8 @@ export type {
   Servers,
   TlsOptions,
 } from './client/client.ts';
-export { catchUpWith, connect, createClient, createClientOver } from './client/connect.ts';
+export { connect, createClient, createClientOver } from './client/connect.ts';
+export { catchUpWith } from './client/internal-calls.ts';
 export { formatToken, parseToken } from './calls/options/session-token.ts';
 export type { ExpiryOptions, Guard, GuardOptions, IdempotencyOptions, WriteOptions } from './calls/key-value.ts';
 export { createIdempotencyKey, idempotencyKeyFrom } from './keys/writes/idempotency-key.ts';

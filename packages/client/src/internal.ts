@@ -31,12 +31,11 @@ export { hasNoInstant } from './core/procedures/snapshot.ts';
 export {
   accessTokenOf,
   clientsOf,
-  createRootClient,
   recordBackup,
   restoreMarksOf,
   scanWholeOf,
   scrubNodesOf,
-} from './client/connect.ts';
+} from './client/internal-calls.ts';
 export type { RecordRead, TransactionParts } from './gateway/transaction-parts.ts';
 export { transactionPartsOf } from './gateway/transaction-parts.ts';
 export type { Reservation } from './core/procedures/reservation.ts';
@@ -68,7 +67,7 @@ export { eventFlagsIn, type SavedSettings, settingsBlocks } from './core/backup-
 export { ageOf, hasExpired, ttlAfter } from './backup/restored-ttls.ts';
 export { countUserKeys, keyCounts } from './backup/key-counts.ts';
 export { ON_SUMMARY, type Summary, type SummaryOptions } from './backup/summary.ts';
-export { connectAllowingExit } from './client/connect.ts';
+export { connectAllowingExit, createRootClient } from './client/connect.ts';
 export { isFileUrl, looksLikeAddress, pathOfFileUrl } from './calls/options/directory-path.ts';
 export type { Directory } from './embedded/directory.ts';
 export { openDirectory } from './embedded/open-directory.ts';

@@ -47,17 +47,15 @@ import { restoreInto } from '../backup/restore.ts';
 import { CollectionTtls, ttlsFromBackup, ttlsFromNow } from '../backup/restored-ttls.ts';
 import type { SummaryOptions } from '../backup/summary.ts';
 import { reportSummary, reportTokens } from '../backup/summary.ts';
-import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import type { Verification } from '../backup/verify.ts';
 import { verifyGroups } from '../backup/verify.ts';
 import { WaitNotices } from '../backup/wait-notices.ts';
 import { layoutWithQuotas, quotaAdministration } from '../cluster/usage/quotas.ts';
 import { NO_QUOTAS, prepareQuotaRestore } from '../backup/restore-quotas.ts';
 import { wholeScope } from '../calls/client-scope.ts';
-import { asStored } from '../calls/boundary/large-redis-values.ts';
+import { storedResult } from '../calls/boundary/results.ts';
 import { repeatAfterSplit } from '../calls/across-splits.ts';
 
-const TOKEN_OPTIONS = { ...known.progress, tokens: true, settings: true, onTokens: true, onKind: true } as const;
 const WITH_MARKS = 'a backup with unsettled records of an index';
 
 const doNothing = (): void => undefined;
@@ -67,18 +65,9 @@ export function clusterCalls(context: ClientContext): Client['cluster'] {
     ...clusterChanges((options) => clusterContext(context, options)),
     ...historyAdministration(context, (options) => clusterContext(context, options)),
     ...quotaAdministration(context, (options) => clusterContext(context, options)),
-    abandonRestore: async (options = {}) => {
-      refuseUnknownOptions('cluster.abandonRestore', options, known.call);
-      return abandonRestore(context, await clusterContext(context, options));
-    },
-    enforceSecurity: async (options = {}) => {
-      refuseUnknownOptions('cluster.enforceSecurity', options, known.wait);
-      return enforceSecurity(await clusterContext(context, options));
-    },
-    finalize: async (options = {}) => {
-      refuseUnknownOptions('cluster.finalize', options, known.call);
-      return finalizeUpgrade(await clusterContext(context, options));
-    },
+    abandonRestore: async (options = {}) => abandonRestore(context, await clusterContext(context, options)),
+    enforceSecurity: async (options = {}) => enforceSecurity(await clusterContext(context, options)),
+    finalize: async (options = {}) => finalizeUpgrade(await clusterContext(context, options)),
   };
 }
 
@@ -91,10 +80,8 @@ export async function clusterContext(context: ClientContext, options: ClusterOpt
 
 export async function* backUp(
   context: ClientContext,
-  client: Pick<Client, 'get'>,
   options: TakeBackupOptions & SummaryOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  refuseUnknownOptions<TakeBackupOptions>('backup', options, { ...TOKEN_OPTIONS, snapshot: true, onWait: true });
   const { onWait = warnOfWait } = options;
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
   const wantsSettings = checkFlag('settings', options.settings) ?? true;
@@ -102,7 +89,8 @@ export async function* backUp(
   // A stale layout would leave out quotas.
   const layout = await layoutWithQuotas(context, options);
   const { signal, timeoutMs } = options;
-  const readValue = async (key: Uint8Array) => (await client.get(key, asStored({ signal, timeoutMs })))?.value;
+  const readValue = async (key: Uint8Array) =>
+    (await context.call(() => ({ type: 'get', key }), { signal, timeoutMs }, storedResult))?.value;
   const settings = {
     ...backupSettings(context, options),
     needsSnapshot,
@@ -138,12 +126,6 @@ export async function restore(
   read: () => AsyncIterable<Uint8Array>,
   options: RestoreOptions & SummaryOptions,
 ): Promise<number> {
-  refuseUnknownOptions<RestoreOptions>('restore', options, {
-    ...TOKEN_OPTIONS,
-    restartTtls: true,
-    ttlsFromBackup: true,
-    quotas: true,
-  });
   const { core } = context;
   const wantsTokens = checkFlag('tokens', options.tokens) ?? true;
   const wantsQuotas = checkFlag('quotas', options.quotas) ?? true;
@@ -253,9 +235,7 @@ function warnOfWait(message: string): void {
   process.emitWarning(message, { type: 'KvorumWarning', code: 'KVORUM_BACKUP_WAITING' });
 }
 
-/** A caller in JavaScript may pass a backup in place of `options`. Its options are then `afterBackup`. */
 export async function verify(context: ClientContext, options: BackupOptions): Promise<Verification> {
-  refuseUnknownOptions('verify', options, known.progress);
   if (context.core.layout === undefined) await context.ready(options);
   const { groups } = context.core.layout as Layout;
   const ofKeys = groups.filter(({ id }) => id !== METADATA_GROUP);
@@ -274,7 +254,6 @@ function backupSettings(context: ClientContext, options: BackupOptions) {
 }
 
 export async function inspect(context: ClientContext, address: Address, options: CallOptions): Promise<NodeStatus> {
-  refuseUnknownOptions('inspect', options, known.call);
   const { core, connections } = context;
   const request = asking(core, address, { type: 'status' }, context.timeoutOf(options));
   const { answer } = await toPromise(request, options.signal, 'the status request');

@@ -1,11 +1,32 @@
-/** Implements a bucket: forwards each call to the client, with keys and values translated by its `BucketFormat`. */
+/** Implements a bucket with the functions of the client's calls. Its `BucketFormat` translates keys and values. */
 import type { Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { badArgument, badRequest, checkLimit, isPlainObject } from '../calls/options/arguments.ts';
-import type { Client } from './client.ts';
+import { badArgument, badRequest, checkKeyList, checkLimit } from '../calls/options/arguments.ts';
+import { BUCKET_CALLS, INDEX_CALLS } from './call-table.ts';
+import type { CallScope } from '../calls/call.ts';
+import { expose } from './expose.ts';
+import { keepingErrors } from '../calls/boundary/call-error.ts';
+import { casResult, deleteResult, getResult, putResult } from '../calls/boundary/results.ts';
+import { openMirror } from '../coordination/watch/open-mirror.ts';
+import { openWatch } from '../coordination/watch/open-watch.ts';
+import { readHistory } from '../history/read-history.ts';
+import { getMany } from '../keys/reads/get-many.ts';
+import { countKeys, scanKeys, scanValues } from '../keys/reads/range-reads.ts';
+import type { WriteScope } from '../keys/writes/commit.ts';
+import { deletePrefix } from '../keys/writes/delete-prefix.ts';
+import {
+  casCommand,
+  deleteCommand,
+  persist,
+  putCommand,
+  readTtl,
+  touch,
+  writeWithOptions,
+} from '../keys/writes/key-writes.ts';
+import { runTransaction } from '../records/transactions/run-transaction.ts';
 import type { RevertOptions, RevertResult } from '../calls/history-calls.ts';
 import type { BucketRevertOptions } from '../history/revert.ts';
-import { BUCKET_RULES } from '../history/revert.ts';
+import { BUCKET_RULES, revert } from '../history/revert.ts';
 import type {
   CallOptions,
   CasResult,
@@ -23,7 +44,6 @@ import type {
 import type { Attempt } from '../records/transactions/attempt.ts';
 import type { UpdateQueue } from '../records/transactions/update-queue.ts';
 import { omittingIndexKeys } from '../calls/options/omit-index-keys.ts';
-import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import type { MirrorOptions, Watch } from '../coordination/watch/watch.ts';
 import { withGivenValues } from '../keys/writes/idempotency-key.ts';
 import type { TouchResult, TtlResult } from '../keys/writes/key-expiry.ts';
@@ -53,7 +73,7 @@ import { CheckedPut, Condition, GivenValue, timeLeftOf } from '../records/bucket
 import type { Deletion } from '../records/buckets/deletion.ts';
 import { DELETE } from '../records/buckets/deletion.ts';
 import { InvalidValueError } from '../records/buckets/invalid-value-error.ts';
-import { PAGE_OPTIONS, readPage } from '../records/buckets/read-page.ts';
+import { readPage } from '../records/buckets/read-page.ts';
 import { afterWrite } from '../calls/boundary/after-write.ts';
 import { BucketIndexes, indexNamed, registerIndexes } from '../records/indexes/bucket-indexes.ts';
 import { indexReads } from '../records/indexes/index-reads.ts';
@@ -61,29 +81,40 @@ import type { IndexedBucket, ReindexOptions, ReindexResult, UniqueBucketIndex } 
 import { KeySource } from '../records/indexes/key-source.ts';
 import { reindex } from '../records/indexes/reindex.ts';
 import { deleteUnlistedEntries } from '../records/indexes/stale-entries.ts';
-import { refuseInAttempt, runAsAttempt } from '../calls/boundary/enclosing-attempts.ts';
+import { runAsAttempt } from '../calls/boundary/enclosing-attempts.ts';
 import { hasLog } from '../core/data-path/admission.ts';
 import { expectingRejection } from '../records/transactions/commit-indexed.ts';
-import { IndexedWrites } from '../records/transactions/indexed-writes.ts';
-import type { ClientScope } from '../calls/client-scope.ts';
+import type { CommitOf } from '../records/transactions/indexed-writes.ts';
+import { indexedWrites } from '../records/transactions/indexed-writes.ts';
 import { storedValueOf } from '../calls/boundary/large-redis-values.ts';
 
-export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input> {
+export function openBucket<Output, Input>(
+  client: CallScope,
+  updates: UpdateQueue,
+  name: string,
+  options: FormatOptions<Output>,
+): IndexedBucket<Output, Input> {
+  const scope = { ...client, keyScope: client.keyScope.withStoredKeys() };
+  const openRaw = () => new ClientBucket<Input, Input>(scope, updates, name, options as FormatOptions<never>);
+  return new ClientBucket(scope, updates, name, options, openRaw);
+}
+
+class ClientBucket<Output, Input> implements IndexedBucket<Output, Input> {
   readonly name: string;
-  readonly #client: Client;
   readonly #updates: UpdateQueue;
   readonly #format: BucketFormat<Output>;
-  readonly #scope: ClientScope;
+  readonly #scope: CallScope;
   readonly #indexes: BucketIndexes<Output> | undefined;
-  /** Set if there is an index to maintain. It then takes the writes of single keys in place of the client. */
-  readonly #indexed: IndexedWrites | undefined;
+  /** Set if there is an index to maintain. */
+  readonly #commitOf: CommitOf | undefined;
+  /** Applications call `index` for each look-up, so its results are kept. */
+  #indexReads: Map<string, UniqueBucketIndex<Output>> | undefined;
   readonly #openRaw: (() => IndexedBucket<Input, Input>) | undefined;
   #raw: IndexedBucket<Input, Input> | undefined;
 
-  /** `client` and its `scope` take stored keys. A bucket without `openRaw` is itself the raw view. */
+  /** `scope` takes stored keys. A bucket without `openRaw` is itself the raw view. */
   constructor(
-    client: Client,
-    scope: ClientScope,
+    scope: CallScope,
     updates: UpdateQueue,
     name: string,
     options: FormatOptions<Output>,
@@ -91,15 +122,17 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   ) {
     this.#openRaw = openRaw;
     this.name = name;
-    this.#client = client;
     this.#updates = updates;
     this.#format = new BucketFormat(name, options, scope.keyScope, openRaw === undefined);
     this.#scope = scope;
     registerFormat(this, this.#format);
+    expose<IndexedBucket<Output, Input>>(scope, BUCKET_CALLS, this, (key) =>
+      typeof key === 'string' ? `${name}/${key}` : undefined,
+    );
     if (options.indexes === undefined) return;
     this.#indexes = new BucketIndexes(scope.context, this.#format, options.indexes);
     if (this.#indexes.all.length === 0) return;
-    this.#indexed = new IndexedWrites(scope, updates, this.#indexes);
+    this.#commitOf = indexedWrites(scope, updates, this.#indexes);
     registerIndexes(this, this.#indexes);
   }
 
@@ -108,17 +141,17 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     return this.#raw ?? (this as IndexedBucket<unknown, Input> as IndexedBucket<Input, Input>);
   }
 
-  async get(key: string, options?: GetOptions): Promise<BucketResult<Output> | undefined> {
-    refuseUnknownOptions("a bucket's get", options, known.get);
-    return this.#resultOf(key, await this.#client.get(this.#format.fullKey(key), options));
+  async get(key: string, options: GetOptions = {}): Promise<BucketResult<Output> | undefined> {
+    const { context, keyScope } = this.#scope;
+    const query = { type: 'get', key: keyScope.key(this.#format.fullKey(key)) } as const;
+    return this.#resultOf(key, await context.call(() => query, options, getResult));
   }
 
-  async getMany(keys: readonly string[], options?: GetManyOptions): Promise<(BucketResult<Output> | undefined)[]> {
-    const isList: boolean = Array.isArray(keys);
-    if (!isList) throw badRequest('getMany takes an array of keys');
-    refuseUnknownOptions("a bucket's getMany", options, known.getMany);
+  async getMany(keys: readonly string[], options: GetManyOptions = {}): Promise<(BucketResult<Output> | undefined)[]> {
+    checkKeyList(keys);
     const names = [...keys];
-    const found = await this.#client.getMany(
+    const found = await getMany(
+      this.#scope,
       names.map((key) => this.#format.fullKey(key)),
       options,
     );
@@ -126,16 +159,14 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   }
 
   async put(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
-    refuseInAttempt(this.#scope.context);
-    refuseUnknownOptions("a bucket's put", options, known.write);
     const { given, stored } = this.#format.prepare(key, value);
     const bytes = stored instanceof Promise ? await stored : stored;
-    return this.#writes.put(this.#format.fullKey(key), bytes, this.#writeOptions(options, given));
+    const fullKey = this.#format.fullKey(key);
+    const create = () => putCommand(this.#scope.keyScope, fullKey, bytes);
+    return writeWithOptions(this.#scopeOf(fullKey), create, this.#writeOptions(options, given), putResult);
   }
 
   async create(key: string, value: Input, options: WriteOptions = {}): Promise<PutResult> {
-    refuseInAttempt(this.#scope.context);
-    refuseUnknownOptions("a bucket's create", options, known.write);
     const result = await this.#putIfAbsent(key, { expectedVersion: 0 }, value, options);
     if (result.applied) return { version: result.version, served: result.served };
     throw new KvorumError('already-exists', 'the key exists, so nothing was written; use put or update to replace it');
@@ -147,8 +178,6 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     next: Input | Output,
     options: WriteOptions = {},
   ): Promise<BucketCasResult<Output>> {
-    refuseInAttempt(this.#scope.context);
-    refuseUnknownOptions("a bucket's cas", options, known.write);
     const format = this.#format;
     const { expected, expectedVersion = 0 } = Object(expectation) as { expected?: unknown; expectedVersion?: Version };
     const isForAbsent = expected === undefined && expectedVersion === 0;
@@ -166,8 +195,6 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     change: (current: Output | undefined) => Next | Promise<Next>,
     options: UpdateOptions = {},
   ): Promise<undefined extends Next ? Output | undefined : Deletion extends Next ? Output | undefined : Output> {
-    refuseInAttempt(this.#scope.context);
-    refuseUnknownOptions('update', options, { ...known.expiry, ...known.transaction });
     if (typeof change !== 'function') throw badArgument('update takes a function', change);
     const fullKey = this.#format.fullKey(key);
     checkCounterExpiry(options);
@@ -176,10 +203,13 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     const keeps = keepTtl ?? (ttlMs === undefined && lease === undefined);
     const guarded = 'guard' in options && { guard: options.guard };
     const updated = await this.#updates.run(fullKey, options, (callOptions, supervise) =>
-      this.#client.transaction(
+      runTransaction(
+        this.#scope,
         async (tx) => {
           const found = await tx.in(this).get(key);
-          const next = await runAsAttempt(this.#scope.context, () => supervise(() => change(found?.value)));
+          const next = await runAsAttempt(this.#scope.context, () =>
+            supervise(() => keepingErrors(change)(found?.value)),
+          );
           if (next === undefined && found !== undefined) throw returnedNothing();
           if (next === undefined || Object.is(next, DELETE)) {
             tx.in(this).delete(key);
@@ -189,32 +219,37 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
           return (tx as Attempt<unknown>).putAsRead(this, key, next, expiry);
         },
         { ...callOptions, attempts, ...guarded },
+        'library',
       ),
     );
     return updated as Output;
   }
 
-  async delete(key: string, options?: GuardOptions): Promise<DeleteResult> {
-    refuseInAttempt(this.#scope.context);
-    refuseUnknownOptions("a bucket's delete", options, known.guarded);
-    return this.#writes.delete(this.#format.fullKey(key), options);
+  async delete(key: string, options: GuardOptions = {}): Promise<DeleteResult> {
+    const fullKey = this.#format.fullKey(key);
+    return writeWithOptions(
+      this.#scopeOf(fullKey),
+      () => deleteCommand(this.#scope.keyScope, fullKey),
+      options,
+      deleteResult,
+    );
   }
 
-  async touch(key: string, ownTtlMs?: number, options?: GuardOptions): Promise<TouchResult> {
-    refuseInAttempt(this.#scope.context);
+  async touch(key: string, ownTtlMs?: number, options: GuardOptions = {}): Promise<TouchResult> {
     const { expiry } = this.#format;
     const ttlMs = ownTtlMs === undefined && expiry.type === 'ttl' ? expiry.ttlMs : ownTtlMs;
     if (ttlMs === undefined) throw badRequest('touch needs ttlMs, because the bucket has none; give one to either');
-    return this.#writes.touch(this.#format.fullKey(key), ttlMs, options);
+    const fullKey = this.#format.fullKey(key);
+    return touch(this.#scopeOf(fullKey), fullKey, ttlMs, options);
   }
 
-  async persist(key: string, options?: GuardOptions): Promise<TouchResult> {
-    refuseInAttempt(this.#scope.context);
-    return this.#writes.persist(this.#format.fullKey(key), options);
+  async persist(key: string, options: GuardOptions = {}): Promise<TouchResult> {
+    const fullKey = this.#format.fullKey(key);
+    return persist(this.#scopeOf(fullKey), fullKey, options);
   }
 
-  async ttl(key: string, options?: CallOptions): Promise<TtlResult | undefined> {
-    return this.#client.ttl(this.#format.fullKey(key), options);
+  async ttl(key: string, options: CallOptions = {}): Promise<TtlResult | undefined> {
+    return readTtl(this.#scope, this.#format.fullKey(key), options);
   }
 
   scan(options: BucketScanOptions = {}): AsyncGenerator<BucketResult<Output>, void, undefined> {
@@ -227,7 +262,6 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     after: Uint8Array | undefined,
     itemOf: (record: BucketResult<Output>, storedKey: Uint8Array) => Item,
   ): AsyncGenerator<Item, void, undefined> {
-    refuseUnknownOptions("a bucket's scan", options, known.scan);
     const format = this.#format;
     const range = this.#rangeOf(options);
     let left = checkLimit(options.limit);
@@ -236,7 +270,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     const isOneScan = options.snapshot === true;
     for (let cursor = after ?? range.cursor, hasSkipped = true; hasSkipped && left > 0;) {
       hasSkipped = false;
-      for await (const found of this.#client.scan({ ...range, cursor, limit: isOneScan ? undefined : left })) {
+      for await (const found of scanValues(this.#scope, { ...range, cursor, limit: isOneScan ? undefined : left })) {
         cursor = found.key;
         const key = format.shortKey(found.keyText);
         const entry = await format.entryOrError(key, found);
@@ -253,7 +287,6 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   }
 
   async page(options: BucketRangeOptions & PageOptions = {}): Promise<RecordPage<Output>> {
-    refuseUnknownOptions("a bucket's page", options, { ...known.range, ...PAGE_OPTIONS });
     const { prefix, from, to } = this.#rangeOf({ ...options, cursor: undefined });
     type Item = BucketResult<Output> & { readonly storedKey: Uint8Array };
     const scan = (after: Uint8Array | undefined, limit: number): AsyncIterable<Item> =>
@@ -269,35 +302,32 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   }
 
   async *keys(options: BucketScanOptions = {}): AsyncGenerator<Omit<BucketResult<Output>, 'value'>, void, undefined> {
-    refuseUnknownOptions("a bucket's keys", options, known.scan);
-    for await (const { keyText, version, served } of this.#client.keys(this.#rangeOf(options)))
+    for await (const { keyText, version, served } of scanKeys(this.#scope, this.#rangeOf(options)))
       yield { key: this.#format.shortKey(keyText), version, served };
   }
 
   async count(options: BucketRangeOptions = {}): Promise<number> {
-    refuseUnknownOptions("a bucket's count", options, known.range);
-    return this.#client.count(this.#rangeOf(options));
+    return countKeys(this.#scope, this.#rangeOf(options));
   }
 
   async *history(options: BucketHistoryOptions = {}): AsyncGenerator<BucketHistoryEntry<Output>, void, undefined> {
-    for await (const entry of this.#client.history(omittingIndexKeys(this.#withTarget('history', options))))
+    for await (const entry of readHistory(this.#scope, omittingIndexKeys(this.#withTarget('history', options))))
       yield await decodeChange(this.#format, entry);
   }
 
   async revert(key: string, version: Version, options: RevertOptions = {}): Promise<RevertResult> {
-    if (!isPlainObject(options)) throw badArgument('options must be an object', options);
     const format = this.#format;
     const check = (value: Uint8Array) => format.validating.entryOf(key, { version, value });
-    const commit = this.#indexed?.commitOf(format.fullKey(key));
+    const commit = this.#commitOf?.(format.fullKey(key));
     const ruled: BucketRevertOptions = {
       ...options,
       [BUCKET_RULES]: { check, ttlMs: this.#withDefaultTtl<ExpiryOptions>({}).ttlMs, commit },
     };
-    return this.#client.revert(format.fullKey(key), version, ruled);
+    return revert(this.#scope, format.fullKey(key), version, ruled);
   }
 
   async clear(options: Omit<DeletePrefixOptions, 'all'> = {}): Promise<DeletePrefixResult> {
-    const result = await this.#client.deletePrefix(this.#format.prefix, options);
+    const result = await deletePrefix(this.#scope, this.#format.prefix, options);
     const indexes = this.#indexes;
     if (indexes === undefined) return result;
     const progress = 'the records were deleted, and a repeat or reindex() deletes their index entries';
@@ -310,28 +340,37 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     return result;
   }
 
-  index(name: string): UniqueBucketIndex<Output> {
-    return indexReads(this.#scope.context, indexNamed(this.#indexes, name));
-  }
+  readonly index = (name: string): UniqueBucketIndex<Output> => {
+    let reads = this.#indexReads?.get(name);
+    if (reads !== undefined) return reads;
+    reads = indexReads(this.#scope.context, indexNamed(this.#indexes, name));
+    (this.#indexReads ??= new Map()).set(name, reads);
+    return expose(this.#scope, INDEX_CALLS, reads, () => `${this.name}/`);
+  };
 
   async reindex(options: ReindexOptions = {}): Promise<ReindexResult> {
-    refuseInAttempt(this.#scope.context);
-    refuseUnknownOptions('reindex', options, { drop: true, onProgress: true, ...known.call });
     if (this.#indexes === undefined)
       throw badRequest('the bucket has no option indexes; declare them, or give indexes: {} if none remains');
     return reindex(this.#scope.context, this.#indexes, options);
   }
 
   watch(options: BucketWatchOptions = {}): Watch<BucketEvent<Output>> {
-    return new BucketWatch(this.#client.watch(this.#withTarget('watch', options)), this.#format);
+    return new BucketWatch(openWatch(this.#scope, this.#withTarget('watch', options)), this.#format);
   }
 
-  async mirror(options?: MirrorOptions): Promise<BucketMirror<Output>> {
-    return DecodedMirror.open(await this.#client.mirror(this.#format.prefix, options), this.#format);
+  async mirror(options: MirrorOptions = {}): Promise<BucketMirror<Output>> {
+    return DecodedMirror.open(await openMirror(this.#scope, this.#format.prefix, options), this.#format);
   }
 
-  get #writes(): Pick<IndexedWrites, 'put' | 'cas' | 'delete' | 'touch' | 'persist'> {
-    return this.#indexed ?? this.#client;
+  /** The scope for a write of one record, which maintains the indexes. */
+  #scopeOf(fullKey: string): WriteScope {
+    return this.#commitOf === undefined ? this.#scope : { ...this.#scope, commit: this.#commitOf(fullKey) };
+  }
+
+  #cas(key: string, expectation: Expectation, next: Uint8Array, options: WriteOptions): Promise<CasResult> {
+    const fullKey = this.#format.fullKey(key);
+    const create = () => casCommand(this.#scope.keyScope, fullKey, expectation, next);
+    return writeWithOptions(this.#scopeOf(fullKey), create, options, casResult);
   }
 
   async #resultOf(key: string, found: GetResult | undefined): Promise<BucketResult<Output> | undefined> {
@@ -341,10 +380,10 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
   async #putIfAbsent(key: string, expectation: Expectation, value: unknown, options: WriteOptions): Promise<CasResult> {
     const { given, stored } = this.#format.prepare(key, value);
     const bytes = stored instanceof Promise ? await stored : stored;
-    return this.#writes.cas(this.#format.fullKey(key), expectation, bytes, this.#writeOptions(options, given));
+    return this.#cas(key, expectation, bytes, this.#writeOptions(options, given));
   }
 
-  /** The client refuses an expectation of a wrong shape. */
+  /** `casCommand` refuses an expectation of a wrong shape. */
   async #replaceIf(key: string, expectation: Expectation, value: unknown, options: WriteOptions): Promise<CasResult> {
     const { context } = this.#scope;
     const format = this.#format;
@@ -359,12 +398,7 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
     // A protocol without a log has no TTLs.
     const expiry = keeps && hasLog(context.core.layout ?? (await context.ready(options))) && { keepTtl: true };
     const sent = this.#writeOptions({ ...options, ...expiry, timeoutMs: leftMs() }, put.given, given?.bytes);
-    return this.#writes.cas(
-      format.fullKey(key),
-      required,
-      bytes,
-      finding?.holds === false ? expectingRejection(sent) : sent,
-    );
+    return this.#cas(key, required, bytes, finding?.holds === false ? expectingRejection(sent) : sent);
   }
 
   #writeOptions(options: WriteOptions, given: Uint8Array, expected?: Uint8Array): WriteOptions {
@@ -379,7 +413,6 @@ export class ClientBucket<Output, Input> implements IndexedBucket<Output, Input>
 
   #withTarget<Options extends Pick<BucketWatchOptions, 'key' | 'prefix'>>(method: string, options: Options) {
     const format = this.#format;
-    if (!isPlainObject(options)) throw badArgument(`${method} takes options such as { key } or { prefix }`, options);
     const { key, prefix, ...rest } = options;
     if (key !== undefined && prefix !== undefined)
       throw badRequest(`${method} takes either { key } or { prefix }, or neither for the whole bucket`);

@@ -1,12 +1,9 @@
 /**
  * Creates clients: validates the options and constructs the network client.
  */
-import type { Address, Dialer, GroupId, KvorumError } from '@kvorum/common';
+import type { Address, Dialer } from '@kvorum/common';
 import { toClientName } from '@kvorum/common/internal';
 import { KeepAlive } from '../adapters/keep-alive.ts';
-import type { SavedMarks } from '../core/backup-blocks.ts';
-import type { Seen } from '../core/index.ts';
-import type { BackupRecordUpdate } from '../backup/backup-record.ts';
 import type { ClientTimings } from '../core/index.ts';
 import {
   badArgument,
@@ -17,13 +14,10 @@ import {
   DEFAULT_TIMEOUT_MS,
 } from '../calls/options/arguments.ts';
 import { callError } from '../calls/boundary/call-error.ts';
-import type { CallOptions, Client, ConnectOptions, Servers } from './client.ts';
-import type { NodeScrub, ScrubRequest } from '../cluster/scrub.ts';
-import type { ClientsRequest, NodeClients } from '../cluster/status/survey-clients.ts';
+import type { Client, ConnectOptions, Servers } from './client.ts';
 import type { ContextOptions } from '../calls/context.ts';
 import { ClientContext } from '../calls/context.ts';
 import { resolveCredentials } from './credentials.ts';
-import type { RangeOptions, ScanResult } from '../calls/key-value.ts';
 import { NetworkClient } from './network-client.ts';
 import { parseToken } from '../calls/options/session-token.ts';
 import type { Target } from '../calls/options/target.ts';
@@ -108,51 +102,6 @@ export function createClientOver(
 /** Like {@link createClient}, but leaves the namespace of the target's URL to the caller. */
 export function createRootClient(target: Target, options: Omit<ConnectOptions, 'servers'>): Client {
   return rootClientOf(target, { method: 'createClient', servers: undefined, options, extra: undefined });
-}
-
-/**
- * Resolves once `client`, a result of `createClientOver`, has seen at least as much of `groups` as the session `after`
- * has.
- *
- * @internal
- */
-export function catchUpWith(
-  client: Client,
-  after: Seen,
-  groups: readonly GroupId[],
-  options: CallOptions,
-): Promise<void> {
-  return (client as NetworkClient).catchUp(after, groups, options);
-}
-
-/** @internal */
-export function accessTokenOf(client: Client): string | undefined {
-  return (client as NetworkClient).accessToken();
-}
-
-/** Like `scan`, with the hidden keys that an export needs. */
-export function scanWholeOf(client: Client, options: RangeOptions): AsyncIterableIterator<ScanResult> {
-  return (client as NetworkClient).scanWhole(options);
-}
-
-/** Lists or disconnects the clients of the cluster's nodes. */
-export function clientsOf(client: Client, request: ClientsRequest, options: CallOptions): Promise<NodeClients[]> {
-  return (client as NetworkClient).surveyClients(request, options);
-}
-
-/** Makes the cluster's nodes verify their files. */
-export function scrubNodesOf(client: Client, request: ScrubRequest, options: CallOptions): Promise<NodeScrub[]> {
-  return (client as NetworkClient).scrubNodes(request, options);
-}
-
-/** Updates the cluster's backup record. Resolves with the error if that fails. */
-export function recordBackup(client: Client, update: BackupRecordUpdate): Promise<KvorumError | undefined> {
-  return (client as NetworkClient).recordBackup(update);
-}
-
-/** Registers an index of a backup, and marks its unsettled records again. */
-export function restoreMarksOf(client: Client, marks: SavedMarks, options: CallOptions): Promise<void> {
-  return (client as NetworkClient).restoreMarks(marks, options);
 }
 
 const NAME_VARIABLE = 'KVORUM_CLIENT_NAME';

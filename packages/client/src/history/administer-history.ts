@@ -26,7 +26,7 @@ import type { Bytes } from '../calls/key-value.ts';
 import { afterWrite, allWrites } from '../calls/boundary/after-write.ts';
 import { resultIn, textDecoder, unexpected } from '../calls/boundary/results.ts';
 import { checkSize } from '../calls/options/size.ts';
-import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
+import { refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import { freeDeleted } from './pages/free-deleted.ts';
 import { purgeMovedNames } from './purge-moved-names.ts';
 import { forgetRestoredFields } from './restore-notes.ts';
@@ -50,7 +50,6 @@ export function historyAdministration(
         keepPrevious: true,
         exclude: true,
       });
-      refuseUnknownOptions('cluster.setHistory', options, known.wait);
       const command = commandOf(change);
       const settings = settingsOf(await sendToAll(context, command, options));
       await afterWrite('the settings are changed', () => forgetRestoredFields(context, command, options));
@@ -59,7 +58,6 @@ export function historyAdministration(
       return settings;
     },
     async purgeHistory(options = {}) {
-      refuseUnknownOptions('cluster.purgeHistory', options, { key: true, prefix: true, wait: true, ...known.progress });
       const range = purgedRange(options);
       const waits = checkFlag('wait', options.wait);
       if (range) await layoutWithLog(context, 'purging a key or a prefix', options);

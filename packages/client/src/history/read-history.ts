@@ -12,7 +12,6 @@ import type { CallOptions } from '../calls/key-value.ts';
 import { withGetter, withKeyText, withText } from '../calls/boundary/results.ts';
 import { timeSlice } from '../calls/boundary/time-slices.ts';
 import { omissionOf } from '../calls/options/omit-index-keys.ts';
-import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import type { HistoryEntry, HistoryOptions } from '../calls/history-calls.ts';
 import type { KeyScope } from '../calls/options/key-scope.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
@@ -89,15 +88,7 @@ export async function* readHistory(
   { context, keyScope }: ClientScope,
   options: HistoryOptions,
 ): AsyncGenerator<HistoryEntry, void, undefined> {
-  refuseUnknownOptions('history', options, {
-    key: true,
-    prefix: true,
-    since: true,
-    limit: true,
-    cursor: true,
-    ...known.call,
-  });
-  const { key: givenKey, prefix, since, cursor } = options ?? {};
+  const { key: givenKey, prefix, since, cursor } = options;
   if ((givenKey === undefined) === (prefix === undefined))
     throw badRequest('history() needs either a key or a prefix, as in history({ key })');
   const key = givenKey === undefined ? undefined : keyScope.key(givenKey).slice();

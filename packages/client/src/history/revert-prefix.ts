@@ -21,7 +21,6 @@ import { layoutWithLog, refreshLayout } from '../calls/current-layout.ts';
 import type { Bytes, CallOptions } from '../calls/key-value.ts';
 import { textDecoder, withKeyText, withText } from '../calls/boundary/results.ts';
 import { timeSlice } from '../calls/boundary/time-slices.ts';
-import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import type { Skip, Write } from './differences.ts';
 import { differencesIn } from './differences.ts';
 import type { RevertedKey, RevertPrefixOptions, RevertPrefixResult, RevertProgress } from '../calls/history-calls.ts';
@@ -36,27 +35,14 @@ import { isLink, storedValueOf } from '../calls/boundary/large-redis-values.ts';
 const LISTED_KEYS_MAX = 100;
 const LISTED_BYTES_MAX = 1024 * 1024;
 const RENEWAL_MS = HISTORY_HOLD_MS / 60;
-const INTERNAL_OPTIONS = { currentBytesMax: true } as const;
 
 export async function revertPrefix(
   scope: ClientScope,
   prefix: Bytes,
   options: RevertPrefixOptions,
 ): Promise<RevertPrefixResult> {
-  refuseUnknownOptions('revertPrefix', options, {
-    to: true,
-    plan: true,
-    dryRun: true,
-    restoreTtl: true,
-    all: true,
-    partial: true,
-    onKey: true,
-    onProgress: true,
-    ...known.call,
-    ...INTERNAL_OPTIONS,
-  });
   const { context, keyScope } = scope;
-  const goal = goalOf(options ?? {}, context.clock.wallMs());
+  const goal = goalOf(options, context.clock.wallMs());
   const range = keyScope.range(keysWith(new Uint8Array(rangeBytes(prefix, 'the prefix'))));
   if (prefix.length === 0 && options.all !== true)
     throw badRequest('the empty prefix reverts every key; pass { all: true } to confirm that');

@@ -14,7 +14,6 @@ import type { ClientContext } from '../calls/context.ts';
 import { layoutWithLog } from '../calls/current-layout.ts';
 import type { Bytes, CallOptions } from '../calls/key-value.ts';
 import { unexpected } from '../calls/boundary/results.ts';
-import { known, refuseUnknownOptions } from '../calls/options/unknown-options.ts';
 import type { Commit } from '../keys/writes/commit.ts';
 import { commitIn } from '../keys/writes/commit.ts';
 import { idempotencyOf } from '../keys/writes/idempotency-key.ts';
@@ -68,13 +67,6 @@ export async function revert(
   version: Version,
   options: BucketRevertOptions,
 ): Promise<RevertResult> {
-  refuseUnknownOptions<RevertOptions>('revert', options, {
-    expectedVersion: true,
-    restoreTtl: true,
-    idempotencyKey: true,
-    ...known.call,
-    ...known.internal,
-  });
   const { expectedVersion, signal, timeoutMs, onServed } = options;
   const key = keyScope.key(givenKey).slice();
   checkInteger('the version', version, 1, Number.MAX_SAFE_INTEGER);

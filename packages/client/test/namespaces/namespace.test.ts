@@ -16,8 +16,7 @@ describe('the members of a client', () => {
     bucket history revert revertPrefix watch mirror waitFor mutex semaphore election locks namespace prefix close`;
   const WITHOUT_KEYS = 'lease leases session servers layout connected leaderOf status ready outsideTransaction';
   const REFUSED = 'backup restore verify inspect cluster tokens';
-  const INTERNAL = `constructor owningNamespace leaseIn catchUp context scanWhole surveyClients scrubNodes recordBackup restoreMarks
-    accessToken redisEndpoint`;
+  const INTERNAL = 'constructor owningNamespace leaseIn context wholeCluster accessToken redisEndpoint';
 
   it('are each confined, without keys, or refused', () => {
     const members = [client, Object.getPrototypeOf(client)].flatMap((each) => Object.getOwnPropertyNames(each));

@@ -3,6 +3,7 @@ import type { Difference } from './verdict.ts';
 import { differencesFor } from './verdict.ts';
 
 const replaced = differencesFor('replaced default');
+const harmless = differencesFor('intended change that breaks no program');
 const removed = differencesFor('removed support');
 
 export const EXPECTED_DIFFERENCES: readonly Difference[] = [
@@ -81,6 +82,11 @@ export const EXPECTED_DIFFERENCES: readonly Difference[] = [
     'redis/test/subscription-order.test.ts',
     'to be',
     'a read waits neither for another name nor for another token',
+  ]),
+  ...harmless('The client has fewer undocumented methods.', [
+    'client/test/namespaces/namespace.test.ts',
+    'to deeply equal',
+    'the members of a client > are each confined, without keys, or refused',
   ]),
   ...removed(
     'Programs of 0.7 are refused, and a client needs cluster version 8.',

@@ -83,6 +83,10 @@ function isBelow(a: Uint8Array, b: Uint8Array): boolean {
   return bytesToMapKey(a) < bytesToMapKey(b);
 }
 
+export function checkKeyList(keys: unknown): void {
+  if (!Array.isArray(keys)) throw badRequest('getMany takes an array of keys');
+}
+
 export function checkLimit(limit: unknown = Infinity): number {
   if (limit === Infinity || (typeof limit === 'number' && Number.isSafeInteger(limit) && limit >= 0)) return limit;
   throw badArgument('limit must be a non-negative integer', limit);

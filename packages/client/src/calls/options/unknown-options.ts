@@ -6,42 +6,20 @@
 import { badRequest, describe, isPlainObject } from './arguments.ts';
 
 /** Options of the HTTP API and the command line. Some calls accept them, and no message lists them. */
-const internal = { idempotency: true, isFirstAttempt: true, currentBytesMax: true } as const;
+export const internal = { idempotency: true, isFirstAttempt: true, currentBytesMax: true } as const;
 
 /**
  * The option names that a call accepts, in the order in which error messages list them. A call does not compile if one
  * of its options has no entry.
  */
-type Names<Options> = NoInfer<{
+export type OptionNames<Options> = NoInfer<{
   readonly [
     Name in Exclude<keyof Options, keyof typeof internal> as Options[Name] extends undefined ? never : Name
   ]: true;
 }>;
 
-const wait = { signal: true, timeoutMs: true } as const;
-const call = { ...wait, onServed: true } as const;
-const get = { level: true, fallback: true, ...call } as const;
-const range = { prefix: true, from: true, to: true, snapshot: true, ...get } as const;
-const guarded = { guard: true, idempotencyKey: true, ...call } as const;
-const expiry = { ttlMs: true, keepTtl: true, lease: true } as const;
-
-/** The names that several calls share. */
-export const known = {
-  internal,
-  wait,
-  progress: { ...wait, onProgress: true },
-  call,
-  get,
-  getMany: { snapshot: true, ...get },
-  range,
-  scan: { ...range, reverse: true, limit: true, cursor: true },
-  guarded,
-  repeatable: { ...guarded, ...internal },
-  expiry,
-  counter: { min: true, max: true, ...expiry },
-  write: { ...expiry, ...guarded },
-  transaction: { attempts: true, guard: true, ...call },
-} as const;
+export const wait = { signal: true, timeoutMs: true } as const;
+export const expiry = { ttlMs: true, keepTtl: true, lease: true } as const;
 
 const GUARDED_CALLS =
   'a guard applies to one write or a whole transaction: use commit({ guard }) or transaction(body, { guard })';
@@ -55,7 +33,7 @@ const REPEATABLE_CALLS =
 export function refuseUnknownOptions<Options>(
   method: string,
   options: Options | null | undefined,
-  names: Names<Options>,
+  names: OptionNames<Options>,
   extra?: unknown,
 ): void {
   refuseExtra(method, extra);

@@ -12,7 +12,7 @@ import { submitAccess } from '../changes/submit.ts';
 import type { ClusterContext } from '../status/survey.ts';
 import { lacksSeparator } from '../../calls/options/key-scope.ts';
 import { generateToken, hideTokens } from '../../calls/options/secret.ts';
-import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import type { EnforceResult, TokenRequest, Tokens } from './access.ts';
 import { awaitEnforced, awaitSpread } from './await-spread.ts';
 
@@ -21,7 +21,6 @@ const FIELDS = { name: true, role: true, prefixes: true, allowOverlap: true, exp
 export function tokenManagement(contextOf: (options: ClusterOptions) => Promise<ClusterContext>): Tokens {
   return {
     async create(request, options = {}) {
-      refuseUnknownOptions('tokens.create', options, known.wait);
       const grant = checkGrant(request);
       const context = await contextOf(options);
       const { token, hash } = generateToken();
@@ -32,12 +31,10 @@ export function tokenManagement(contextOf: (options: ClusterOptions) => Promise<
     },
 
     async list(options = {}) {
-      refuseUnknownOptions('tokens.list', options, known.wait);
       return (await submitAccess(await contextOf(options), { type: 'list' })).tokens;
     },
 
     async revoke(name, options = {}) {
-      refuseUnknownOptions('tokens.revoke', options, known.wait);
       checkName(name);
       const context = await contextOf(options);
       // The reply to a revocation cannot tell whether the token existed, because the request may have been retried.

@@ -6,7 +6,7 @@ import type { ClusterChange, GroupLayout, NodeId } from '@kvorum/common';
 import { formatAddress, KvorumError, METADATA_GROUP, nodeName } from '@kvorum/common';
 import { nodeNames } from '@kvorum/common/internal';
 import { badRequest } from '../../calls/options/arguments.ts';
-import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { awaitChange } from './await-change.ts';
 import { canStop } from './can-stop.ts';
 import { describePlan, hasNode, majorityHostsOf } from './change-plan.ts';
@@ -36,7 +36,6 @@ const LOST_AFTER_MS = 3000;
 export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<ClusterContext>): ClusterChanges {
   return {
     async plan(request, options = {}) {
-      refuseUnknownOptions('cluster.plan', options, known.wait);
       refuseUnknownOptions('the request of cluster.plan', request, REQUEST_FIELDS);
       const context = await contextOf(options);
       const before = await surveyBeforeChange(context);
@@ -45,7 +44,6 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     },
 
     async change(request, options = {}) {
-      refuseUnknownOptions('cluster.change', options, known.progress);
       refuseUnknownOptions('the request of cluster.change', request, REQUEST_FIELDS);
       const context = await contextOf(options);
       const before = await surveyBeforeChange(context);
@@ -57,17 +55,14 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     },
 
     async progress(options = {}) {
-      refuseUnknownOptions('cluster.progress', options, known.wait);
       return describeProgress(await survey(await contextOf(options)));
     },
 
     async canStop(node, options = {}) {
-      refuseUnknownOptions('cluster.canStop', options, known.wait);
       return canStop(await contextOf(options), node);
     },
 
     async planRecovery(options = {}) {
-      refuseUnknownOptions('cluster.planRecovery', options, known.wait);
       const context = await contextOf(options);
       const survivors = await survey(context, LOST_AFTER_MS);
       const plan = requireLoss(survivors);
@@ -79,7 +74,6 @@ export function clusterChanges(contextOf: (options: ClusterOptions) => Promise<C
     },
 
     async recover(confirmed, options = {}) {
-      refuseUnknownOptions('cluster.recover', options, known.progress);
       const context = await contextOf(options);
       const survivors = await survey(context, LOST_AFTER_MS);
       const plan = requireLoss(survivors);

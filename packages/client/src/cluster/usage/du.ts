@@ -21,7 +21,6 @@ import { unlessForeign } from '../../keys/reads/unless-foreign.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import { layoutWithLog } from '../../calls/current-layout.ts';
 import { textDecoder, unexpected } from '../../calls/boundary/results.ts';
-import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { indexSeparatorAfter } from '../../records/indexes/index-listing.ts';
 import type { UsageOptions, UsageReport } from './usage.ts';
 import { rangeOf } from '../../core/watch/key-selection.ts';
@@ -47,7 +46,6 @@ const HEADS_AT_ONCE = 8;
 const ONE_ROW: Segments = { offset: 0, separators: [new Uint8Array(0)] };
 
 export async function du({ context, keyScope }: ClientScope, options: UsageOptions): Promise<UsageReport> {
-  refuseUnknownOptions('du', options, { ...known.call, prefix: true, separator: true, limit: true });
   const { limit = LIMIT.default } = options;
   checkInteger('limit', limit, 1, LIMIT.max);
   const prefix = keyScope.keyPrefix(options.prefix ?? '').slice();

@@ -17,7 +17,7 @@ import { inHeirs } from '../../calls/across-splits.ts';
 import { afterWrite } from '../../calls/boundary/after-write.ts';
 import { textDecoder, unexpected } from '../../calls/boundary/results.ts';
 import { checkSize } from '../../calls/options/size.ts';
-import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import type { QuotaAdministration, QuotaLimits, QuotaUsage } from './usage.ts';
 import { addressesOf } from '../../core/routing/addresses.ts';
 
@@ -30,13 +30,11 @@ export function quotaAdministration(
 ): QuotaAdministration {
   return {
     async quotas(options = {}) {
-      refuseUnknownOptions('cluster.quotas', options, known.wait);
       const layout = await layoutWithQuotas(context, options);
       const answers = layout.quotas === undefined ? [] : await askGroups(context, layout, true, options);
       return layout.quotas?.map((quota) => usageOf(quota, answers)) ?? [];
     },
     async setQuota(given, limits, options = {}) {
-      refuseUnknownOptions('cluster.setQuota', options, known.wait);
       if (typeof given !== 'string') throw badArgument('the prefix of a quota must be a string', given);
       const prefix = textDecoder.decode(rangeBytes(given, 'the prefix'));
       const change = limits === null ? { bytes: null, keys: null } : checkLimits(limits);

@@ -4,15 +4,13 @@ import { encodeUtf8, formatLeaseId, KvorumError } from '@kvorum/common';
 import { describeLease, listLeases } from '../../core/leases/lease-protocol.ts';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
 import { badArgument } from '../../calls/options/arguments.ts';
-import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { checkLeaseId, checkLeaseTtl } from './lease-arguments.ts';
 import type { LeaseContext } from './lease-context.ts';
 import { LeaseHandle } from './lease-handle.ts';
 import type { Lease, LeaseInfo, LeaseOptions, Leases } from './leases.ts';
 
 export async function grantLease(context: LeaseContext, options: LeaseOptions, home?: GroupId): Promise<Lease> {
-  refuseUnknownOptions('lease', options, { ...known.wait, ttlMs: true, renew: true, ...known.internal });
-  const ttlMs = checkLeaseTtl(options ?? {});
+  const ttlMs = checkLeaseTtl(options);
   const { renew = true, idempotency } = options;
   if (typeof renew !== 'boolean') throw badArgument('renew must be a boolean', renew);
   const { engine } = context;
@@ -28,7 +26,6 @@ export function leasesById(context: LeaseContext): Leases {
   const { engine, scope } = context;
   return {
     async get(id, options = {}) {
-      refuseUnknownOptions('leases.get', options, known.wait);
       const lease = checkLeaseId(id);
       try {
         const status = await context.request(options, engine.procedure(describeLease, lease));
@@ -40,28 +37,24 @@ export function leasesById(context: LeaseContext): Leases {
     },
 
     async list(options = {}) {
-      refuseUnknownOptions('leases.list', options, known.wait);
       const listing = engine.procedure(listLeases, encodeUtf8(scope.keyScope.prefix));
       const leases = await context.request(options, listing).catch(throwAsNotApplied);
       return leases.sort((a, b) => a.lease - b.lease).map(infoOf);
     },
 
     async renew(id, options = {}) {
-      refuseUnknownOptions('leases.renew', options, known.wait);
       const lease = checkLeaseId(id);
       const ttlMs = await context.request(options, engine.renew(lease));
       return infoOf({ lease, ttlMs, remainingMs: ttlMs });
     },
 
     async keep(id, options = {}) {
-      refuseUnknownOptions('leases.keep', options, known.wait);
       const lease = await context.request(options, engine.keep(checkLeaseId(id)));
       context.endOnClose(lease, 'adopted');
       return new LeaseHandle(context, lease);
     },
 
     async revoke(id, options = {}) {
-      refuseUnknownOptions('revoke', options, known.wait);
       return { existed: await context.revoke(checkLeaseId(id), options) };
     },
   };

@@ -7,7 +7,7 @@
 import { formatLeaseId } from '@kvorum/common';
 import type { KeptLease } from '../../core/index.ts';
 import { checkSignal } from '../../calls/options/arguments.ts';
-import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { refuseUnknownOptions, wait } from '../../calls/options/unknown-options.ts';
 import type { LeaseContext } from './lease-context.ts';
 import type { Lease, RequestOptions } from './leases.ts';
 import { lossSignal } from './loss-signal.ts';
@@ -46,7 +46,7 @@ export class LeaseHandle implements Lease {
   }
 
   async revoke(options: RequestOptions = {}): Promise<void> {
-    refuseUnknownOptions('revoke', options, known.wait);
+    refuseUnknownOptions('revoke', options, wait);
     await this.#context.calls.run('lease.revoke', undefined, () => this.end(options), 'cleanup');
   }
 

@@ -8,7 +8,6 @@ import type { Bytes } from '../../calls/key-value.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import type { RequestOptions } from '../leases/leases.ts';
 import { textDecoder } from '../../calls/boundary/results.ts';
-import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { holderOf } from './leader-observer.ts';
 import type { LockHolderInfo, LockInfo, Locks } from './lock-directory.ts';
 import type { KeyScope } from '../../calls/options/key-scope.ts';
@@ -24,7 +23,6 @@ export function locksByName(context: LeaseContext): Locks {
   };
   return {
     async list(options = {}) {
-      refuseUnknownOptions('locks.list', options, { prefix: true, limit: true, cursor: true, ...known.wait });
       const range = keyScope.range(scanRange(options));
       const limit = checkInteger('limit', options.limit ?? DEFAULT_LIMIT, 1, PAGE_KEYS_MAX);
       const page = await context.request(options, engine.procedure(listLocks, range, limit)).catch(throwAsNotApplied);
@@ -33,13 +31,11 @@ export function locksByName(context: LeaseContext): Locks {
     },
 
     async get(name, options = {}) {
-      refuseUnknownOptions('locks.get', options, known.wait);
       const lock = await find(name, options);
       return lock && lockInfoOf(keyScope, lock);
     },
 
     async break(name, options = {}) {
-      refuseUnknownOptions('locks.break', options, { token: true, ...known.wait });
       const { token } = options;
       if (token !== undefined) checkInteger('token', token, 1, Number.MAX_SAFE_INTEGER);
       const holder = choose((await find(name, options))?.holders ?? [], token);
@@ -54,11 +50,6 @@ export function locksByName(context: LeaseContext): Locks {
       }
     },
   };
-}
-
-/** The first argument of a method, if it is a name. */
-export function lockNameIn(first: unknown): Bytes | undefined {
-  return typeof first === 'string' || first instanceof Uint8Array ? first : undefined;
 }
 
 function choose(holders: readonly ListedHolder[], token: number | undefined): ListedHolder | undefined {

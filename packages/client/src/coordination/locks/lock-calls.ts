@@ -15,8 +15,8 @@ import type { Bytes } from '../../calls/key-value.ts';
 import { checkLeaseTtl } from '../leases/lease-arguments.ts';
 import type { LeaseContext } from '../leases/lease-context.ts';
 import type { RequestOptions } from '../leases/leases.ts';
+import { keepingErrors } from '../../calls/boundary/call-error.ts';
 import { runBody, warnIfNested } from '../../calls/boundary/nested-runs.ts';
-import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { holderOf, observeLeader } from './leader-observer.ts';
 import { LockHandle } from './lock-handle.ts';
 import { checkLabel } from './lock-label.ts';
@@ -37,32 +37,26 @@ interface Definition {
   readonly label: string;
 }
 
-export function createLock(context: LeaseContext, name: Bytes, permits: number, options: LockOptions = {}): Lock {
+export function createLock(context: LeaseContext, name: Bytes, permits: number, options: LockOptions): Lock {
   const lock = define(context, name, permits, options);
   return {
     acquire: (options = {}) => acquire(lock, NO_VALUE, options),
-    async tryAcquire(options = {}) {
-      refuseUnknownOptions('tryAcquire', options, { ...known.wait, ...known.internal });
-      return claim(lock, NO_VALUE, false, options);
-    },
+    tryAcquire: (options = {}) => claim(lock, NO_VALUE, false, options),
     async run(body, options = {}) {
       if (typeof body !== 'function') throw badArgument('run takes a function', body);
-      return LockHandle.run(await acquire(lock, NO_VALUE, options), (held) => runBody(lock, held, body));
+      return LockHandle.run(await acquire(lock, NO_VALUE, options), (held) => runBody(lock, held, keepingErrors(body)));
     },
     state: (options = {}) => stateOf(lock, options),
   };
 }
 
-export function createElection(context: LeaseContext, name: Bytes, options: LockOptions = {}): Election {
+export function createElection(context: LeaseContext, name: Bytes, options: LockOptions): Election {
   const lock = define(context, name, 1, options);
   return {
     campaign: async (value, options = {}) =>
       acquire(lock, boundedBytes(value, "the candidate's value", LOCK_VALUE_BYTES_MAX), options),
     leader: async (options = {}) => (await stateOf(lock, options)).holders[0],
-    observe(options = {}) {
-      refuseUnknownOptions('observe', options, { signal: true });
-      return observeLeader(context, lock.name, checkSignal(options));
-    },
+    observe: (options = {}) => observeLeader(context, lock.name, checkSignal(options)),
   };
 }
 
@@ -87,7 +81,6 @@ function boundedBytes(value: Bytes, what: string, limit: number): Uint8Array {
 }
 
 async function acquire(lock: Definition, value: Uint8Array, options: AcquireOptions): Promise<LockHandle> {
-  refuseUnknownOptions('acquire', options, { ...known.wait, ...known.internal });
   const signal = checkSignal(options);
   const timeoutMs = options.timeoutMs ?? Infinity;
   warnIfNested(lock);
@@ -117,7 +110,6 @@ async function claim(
 }
 
 async function stateOf({ context, name }: Definition, options: RequestOptions): Promise<LockState> {
-  refuseUnknownOptions('state', options, known.wait);
   const { holders, waiting } = await context.request(options, context.engine.lockState(name));
   return { holders: holders.map(holderOf), waiting };
 }

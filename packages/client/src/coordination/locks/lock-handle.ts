@@ -14,7 +14,7 @@ import type { LeaseContext } from '../leases/lease-context.ts';
 import { LeaseHandle } from '../leases/lease-handle.ts';
 import type { RequestOptions } from '../leases/leases.ts';
 import { lossSignal } from '../leases/loss-signal.ts';
-import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { refuseUnknownOptions, wait } from '../../calls/options/unknown-options.ts';
 import type { Leadership } from './locks.ts';
 import { STORED_NAME } from '../../keys/writes/write-options.ts';
 
@@ -69,7 +69,7 @@ export class LockHandle implements Leadership {
   }
 
   async release(options: RequestOptions = {}): Promise<void> {
-    refuseUnknownOptions('release', options, known.wait);
+    refuseUnknownOptions('release', options, wait);
     await this.#release(this.#context.calls, options);
   }
 

@@ -12,6 +12,7 @@ import { checkSignal } from '../../calls/options/arguments.ts';
 import { cancelled, onAbort } from '../../calls/boundary/bridge.ts';
 import { rejectInCaller } from '../../calls/boundary/call-error.ts';
 import { runInSlice } from '../../calls/boundary/time-slices.ts';
+import { isTracing, traceCall } from '../../calls/boundary/tracing.ts';
 import { formatCursor } from './cursor-text.ts';
 import { batchEventOf, eventOf, withOwnFields } from './events.ts';
 import { WatchIterator } from './watch-iterator.ts';
@@ -35,6 +36,14 @@ const BATCH_EVENTS_MAX = 256;
 const DONE = { done: true, value: undefined } as const;
 const doNothing = (): void => undefined;
 const SETTLED: Waiter<void> = { resolve: doNothing, reject: doNothing };
+
+/** Opens a watch of the application, which is traced until it is ready. */
+export function openWatch(scope: ClientScope, options: WatchOptions): Watch {
+  const watch = new OpenWatch(scope, options);
+  // The watch reports its own errors.
+  if (isTracing()) traceCall('watch', () => watch.ready).catch(() => undefined);
+  return watch;
+}
 
 export class OpenWatch extends WatchIterator implements Watch {
   readonly ready: Promise<void>;

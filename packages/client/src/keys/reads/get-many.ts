@@ -14,6 +14,7 @@ import { withCallersKey } from '../../calls/boundary/scoped-boundary.ts';
 import { requireLog } from '../../calls/current-layout.ts';
 import type { Bytes, GetManyOptions, GetResult, ServedBy } from '../../calls/key-value.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
+import { checkKeyList } from '../../calls/options/arguments.ts';
 import { runReads, wantsSnapshot } from './snapshot-reads.ts';
 
 interface FirstRead extends KeyRead {
@@ -27,6 +28,7 @@ export async function getMany(
   options: GetManyOptions,
 ): Promise<(GetResult | undefined)[]> {
   const { context } = scope;
+  checkKeyList(keys);
   const isRequired = wantsSnapshot(options);
   const startMs = context.clock.monotonicMs();
   const first = await Promise.all(Array.from(keys, (key) => readFirst(scope, key, options)));

@@ -22,7 +22,6 @@ import { storedResult, unexpected, withKeyText, withText } from '../../calls/bou
 import type { AskForPage, Scanned } from './scan.ts';
 import { countGroups, scanGroups } from './scan.ts';
 import { runReads, wantsSnapshot } from './snapshot-reads.ts';
-import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { omissionOf } from '../../calls/options/omit-index-keys.ts';
 import { KeyScope } from '../../calls/options/key-scope.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
@@ -32,7 +31,6 @@ export async function* scanValues(
   scope: ClientScope,
   options: ScanOptions,
 ): AsyncGenerator<ScanResult, void, undefined> {
-  refuseUnknownOptions('scan', options, known.scan);
   for await (const entry of scan(scope, options, 'values')) yield scanResultOf(entry, withText, scope.keyScope);
 }
 
@@ -48,13 +46,11 @@ export function scanResultOf(
 }
 
 export async function* scanKeys(scope: ClientScope, options: ScanOptions): AsyncGenerator<KeyResult, void, undefined> {
-  refuseUnknownOptions('keys', options, known.scan);
   for await (const { key, version, served } of scan(scope, options, 'keys'))
     yield withKeyText({ key: scope.keyScope.localKey(key), version, served });
 }
 
 export async function countKeys({ context, keyScope }: ClientScope, options: RangeOptions): Promise<number> {
-  refuseUnknownOptions('count', options, known.range);
   const wanted = {
     range: keyScope.range(keyRange(options)),
     reverse: false,

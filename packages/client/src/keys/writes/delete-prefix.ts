@@ -11,12 +11,11 @@ import type { KeyRange, Page, RangeDeleted } from '@kvorum/common';
 import { DELETE_RANGE_KEYS_MAX, groupsOfPrefix, keysWith, KvorumError } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
 import { hasWholeTag, pagesIn, runFor, runPagesOf } from '@kvorum/common/internal';
-import { badArgument, badRequest, checkOptions, rangeBytes } from '../../calls/options/arguments.ts';
+import { badArgument, badRequest, rangeBytes } from '../../calls/options/arguments.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { Bytes, CallOptions } from '../../calls/key-value.ts';
 import { resultIn, unexpected } from '../../calls/boundary/results.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from './prefix-deletion.ts';
-import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
 import { addressesOf, heirsAfter } from '../../core/routing/addresses.ts';
 
@@ -30,9 +29,6 @@ export async function deletePrefix(
   prefix: Bytes,
   options: DeletePrefixOptions,
 ): Promise<DeletePrefixResult> {
-  if ('guard' in checkOptions(options))
-    throw badRequest('deletePrefix cannot be guarded; delete the keys in a guarded transaction');
-  refuseUnknownOptions('deletePrefix', options, { all: true, onProgress: true, ...known.call });
   const { all, onProgress } = options;
   const range = keyScope.range(keysWith(rangeBytes(prefix, 'the prefix')));
   if (prefix.length === 0 && all !== true)

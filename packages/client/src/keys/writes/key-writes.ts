@@ -6,7 +6,7 @@ import type { BasicCommand, StepResult, TransactionOperation } from '@kvorum/com
 import { formatLeaseId, KEEP_EXPIRY, NO_EXPIRY, withIdempotency } from '@kvorum/common';
 import type { OperationResult } from '../../core/index.ts';
 import { checksOf } from '../../core/data-path/stand-in.ts';
-import { badRequest, checkOptions, checkVersion, counterDelta, valueBytes } from '../../calls/options/arguments.ts';
+import { badRequest, checkVersion, counterDelta, valueBytes } from '../../calls/options/arguments.ts';
 import type { Bytes, CallOptions, Expectation, GuardOptions, ServedBy, WriteOptions } from '../../calls/key-value.ts';
 import type { Convert } from '../../calls/boundary/results.ts';
 import { unexpected } from '../../calls/boundary/results.ts';
@@ -21,6 +21,10 @@ import type { ClientScope } from '../../calls/client-scope.ts';
 
 export function putCommand(keyScope: KeyScope, key: Bytes, value: Bytes): BasicCommand {
   return { type: 'put', key: keyScope.key(key), value: valueBytes(value) };
+}
+
+export function deleteCommand(keyScope: KeyScope, key: Bytes): BasicCommand {
+  return { type: 'delete', key: keyScope.key(key) };
 }
 
 export function addCommand(keyScope: KeyScope, key: Bytes, delta: number | bigint): BasicCommand {
@@ -107,7 +111,7 @@ export async function persist(scope: WriteScope, key: Bytes, options: GuardOptio
 }
 
 function changeExpiry(scope: WriteScope, operation: TransactionOperation, options: GuardOptions): Promise<TouchResult> {
-  const command = atomicCommand([], [operation], checkOptions(options), scope.keyScope);
+  const command = atomicCommand([], [operation], options, scope.keyScope);
   return commitIn(scope, command, options, touchResult);
 }
 

@@ -24,8 +24,6 @@ const TAG_BYTES = 16;
 const CURSOR_LENGTH_MAX =
   CURSOR_START.length + Math.ceil(((NONCE_BYTES + TAG_BYTES + defaultLimits.keyBytesMax) * 4) / 3);
 
-export const PAGE_OPTIONS = { reverse: true, limit: true, cursor: true } as const;
-
 export interface PagedScan<Item> {
   /** The bucket or index, for messages. */
   readonly title: string;

@@ -1,12 +1,11 @@
 /** Implements `bucket.index(name)`. Stateless. */
 import type { BucketResult } from '../buckets/buckets.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
-import { badCursor, PAGE_OPTIONS, readPage } from '../buckets/read-page.ts';
+import { badCursor, readPage } from '../buckets/read-page.ts';
 import { textDecoder } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions } from '../../calls/key-value.ts';
 import { checkFlag, checkLimit } from '../../calls/options/arguments.ts';
-import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { checkBoundTypes } from './bound-types.ts';
 import { findHolder, uniqueEntryKey } from './find-holder.ts';
 import { HEAD_LENGTH, shortened } from './index-encoding.ts';
@@ -17,30 +16,20 @@ import type { IndexScan, Match } from './scan-index.ts';
 import { scanIndex } from './scan-index.ts';
 import type { StoredIndex } from './stored-index.ts';
 
-const GET_ALL_OPTIONS = { ...PAGE_OPTIONS, ...known.getMany } as const;
-const COUNT_OPTIONS = { value: true, prefix: true, from: true, to: true, ...known.getMany } as const;
-const SCAN_OPTIONS = { ...COUNT_OPTIONS, ...PAGE_OPTIONS } as const;
-
 export function indexReads<Output>(context: ClientContext, index: StoredIndex<Output>): UniqueBucketIndex<Output> {
   return {
     async get(value, options = {}) {
-      refuseUnknownOptions("an index's get", options, known.getMany);
       const holder = await findHolder(context, index, uniqueEntryKey(index, value, 'use getAll(value)'), options);
       if (holder instanceof InvalidValueError) throw holder;
       return holder;
     },
     async getAll(value, options = {}) {
-      refuseUnknownOptions("an index's getAll", options, GET_ALL_OPTIONS);
       const records: IndexResult<Output>[] = [];
       for await (const record of recordsIn(context, index, { ...options, value })) records.push(record);
       return records;
     },
-    async *scan(options = {}) {
-      refuseUnknownOptions("an index's scan", options, SCAN_OPTIONS);
-      yield* recordsIn(context, index, options);
-    },
+    scan: (options = {}) => recordsIn(context, index, options),
     async page(options = {}) {
-      refuseUnknownOptions("an index's page", options, SCAN_OPTIONS);
       const { span } = rangeOf(index, options, false);
       async function* scan(after: Uint8Array | undefined, limit: number) {
         const cursor = after && (await lengthened(context, index, textDecoder.decode(after), options));
@@ -50,7 +39,6 @@ export function indexReads<Output>(context: ClientContext, index: StoredIndex<Ou
       return readPage(context, { title: index.title, query: [index.marker, span], scan, positionOf }, options);
     },
     async count(options = {}) {
-      refuseUnknownOptions("an index's count", options, COUNT_OPTIONS);
       const matches = validMatches(context, index, rangeOf(index, options, false), { isCount: true }, options);
       let count = 0;
       while ((await matches.next()).done !== true) count += 1;

@@ -6,14 +6,14 @@
  */
 import type { AtomicCommand, StepResult, TransactionCheck, TransactionOperation, Version } from '@kvorum/common';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
-import { badRequest, checkOptions, keyBytes } from '../../calls/options/arguments.ts';
+import { badRequest, keyBytes } from '../../calls/options/arguments.ts';
 import { formatOf } from '../buckets/bucket-format.ts';
 import type { Bucket } from '../buckets/buckets.ts';
 import { CheckedPut, Condition, GivenValue } from '../buckets/conditions.ts';
 import { indexesOf } from '../indexes/bucket-indexes.ts';
 import type { Bytes, ExpiryOptions, Guard, GuardOptions, ServedBy } from '../../calls/key-value.ts';
 import { unexpected, withCounterJson, withKeyText, withText } from '../../calls/boundary/results.ts';
-import { known, refuseExtra, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
+import { refuseExtra } from '../../calls/options/unknown-options.ts';
 import { checkExpiry, guardCheck } from '../../keys/writes/write-options.ts';
 import type { Verdict, WriteScope } from '../../keys/writes/commit.ts';
 import { atomicCommand, commitIn } from '../../keys/writes/commit.ts';
@@ -21,7 +21,7 @@ import { CheckedRecords } from './checked-records.ts';
 import { commitIndexed } from './commit-indexed.ts';
 import { refuseInAttempt } from '../../calls/boundary/enclosing-attempts.ts';
 import { IndexedRecords } from './indexed-records.ts';
-import { addStep, checkStep, preparedPutStep, putStep } from './steps.ts';
+import { addStep, checkStep, checkStepOptions, preparedPutStep, putStep } from './steps.ts';
 import type {
   Atomic,
   AtomicOperationResult,
@@ -49,7 +49,7 @@ export class AtomicBuilder implements Atomic {
   }
 
   check(key: Bytes, check: Check, options?: unknown, extra?: unknown): this {
-    refuseUnknownOptions("a transaction's check", options, {}, extra);
+    checkStepOptions('check', options, extra);
     return this.#check(checkStep(this.#keys.key(key), check, (value) => value));
   }
 
@@ -59,24 +59,24 @@ export class AtomicBuilder implements Atomic {
   }
 
   put(key: Bytes, value: Bytes, options?: ExpiryOptions, extra?: unknown): this {
-    refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
+    checkStepOptions('put', options, extra);
     return this.#append(this.#operations, putStep(this.#keys.key(key), value, options));
   }
 
   add(key: Bytes, delta: number | bigint, options?: CounterOptions, extra?: unknown): this {
-    refuseUnknownOptions("a transaction's add", options, known.counter, extra);
+    checkStepOptions('add', options, extra);
     return this.#append(this.#operations, addStep(this.#keys.key(key), delta, options));
   }
 
   delete(key: Bytes, options?: unknown, extra?: unknown): this {
-    refuseUnknownOptions("a transaction's delete", options, {}, extra);
+    checkStepOptions('delete', options, extra);
     const stored = this.#keys.key(key);
     this.#records?.noteDelete(stored);
     return this.#append(this.#operations, { type: 'delete', key: stored });
   }
 
   get(key: Bytes, options?: unknown): this {
-    refuseUnknownOptions("a transaction's get", options, {});
+    checkStepOptions('get', options);
     return this.#append(this.#operations, { type: 'get', key: this.#keys.key(key) });
   }
 
@@ -90,7 +90,7 @@ export class AtomicBuilder implements Atomic {
     };
     const scope: BucketAtomic<Input | Output> = {
       check: (key, check, options?: unknown, extra?: unknown) => {
-        refuseUnknownOptions("a transaction's check", options, {}, extra);
+        checkStepOptions('check', options, extra);
         const fullKey = format.fullKey(key);
         const { value } = Object(check) as { readonly value?: unknown };
         const given = value === undefined ? undefined : new GivenValue(format, key, value);
@@ -100,7 +100,7 @@ export class AtomicBuilder implements Atomic {
         return scope;
       },
       put: (key, value, options, extra?: unknown) => {
-        refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
+        checkStepOptions('put', options, extra);
         const fullKey = format.fullKey(key);
         const checked = records.has(keyBytes(fullKey)) ? new CheckedPut(format, key, value) : undefined;
         const { given, stored } = checked
@@ -118,7 +118,7 @@ export class AtomicBuilder implements Atomic {
         return scope;
       },
       delete: (key, options?: unknown, extra?: unknown) => {
-        refuseUnknownOptions("a transaction's delete", options, {}, extra);
+        checkStepOptions('delete', options, extra);
         const stored = keyBytes(format.fullKey(key));
         write(key, { type: 'delete', key: stored });
         records.noteDelete(stored);
@@ -133,11 +133,10 @@ export class AtomicBuilder implements Atomic {
   /** Not `async`: a small transaction should cost one promise, as a put does. */
   commit(options: GuardOptions = {}): Promise<AtomicResult> {
     try {
-      refuseUnknownOptions('commit', options, known.repeatable);
       this.#requireOpen();
       if (this.#operations.some(({ type }) => type !== 'get')) refuseInAttempt(this.#scope.context);
       this.#isCommitted = true;
-      const command = atomicCommand(this.#checks, this.#operations, checkOptions(options), this.#keys);
+      const command = atomicCommand(this.#checks, this.#operations, options, this.#keys);
       if (this.#validations === undefined) return this.#complete(command, options);
       return Promise.all(this.#validations).then(() => this.#complete(command, options));
     } catch (error) {

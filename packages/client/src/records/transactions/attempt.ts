@@ -25,12 +25,11 @@ import type { OnRead } from '../indexes/look-up.ts';
 import type { StoredIndex } from '../indexes/stored-index.ts';
 import type { Bytes, ExpiryOptions } from '../../calls/key-value.ts';
 import { withText } from '../../calls/boundary/results.ts';
-import { known, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { IndexedRecords } from './indexed-records.ts';
 import type { IndexReader } from './read-by-index.ts';
 import { readByIndex } from './read-by-index.ts';
 import { RecordReads } from './record-reads.ts';
-import { addStep, preparedPutStep, putStep, valueAfter } from './steps.ts';
+import { addStep, checkStepOptions, preparedPutStep, putStep, valueAfter } from './steps.ts';
 import type { CounterOptions, IndexedBucketTransaction, Transaction, TransactionRead } from './transactions.ts';
 import type { KeyScope } from '../../calls/options/key-scope.ts';
 import { isLink, largeRedisValueError } from '../../calls/boundary/large-redis-values.ts';
@@ -101,19 +100,19 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
 
   put(key: Bytes, value: Bytes, options?: ExpiryOptions, extra?: unknown): void {
     if (!this.#admitsWrite()) return;
-    refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
+    checkStepOptions('put', options, extra);
     this.#buffer(putStep(this.#scope.keys.key(key), value, options));
   }
 
   add(key: Bytes, delta: number | bigint, options?: CounterOptions, extra?: unknown): void {
     if (!this.#admitsWrite()) return;
-    refuseUnknownOptions("a transaction's add", options, known.counter, extra);
+    checkStepOptions('add', options, extra);
     this.#buffer(addStep(this.#scope.keys.key(key), delta, options));
   }
 
   delete(key: Bytes, options?: unknown, extra?: unknown): void {
     if (!this.#admitsWrite()) return;
-    refuseUnknownOptions("a transaction's delete", options, {}, extra);
+    checkStepOptions('delete', options, extra);
     this.#buffer({ type: 'delete', key: this.#scope.keys.key(key) });
   }
 
@@ -131,7 +130,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
         }),
       put: (key, value, options, extra?: unknown) => {
         if (!this.#admitsWrite()) return;
-        refuseUnknownOptions("a transaction's put", options, known.expiry, extra);
+        checkStepOptions('put', options, extra);
         const fullKey = format.fullKey(key);
         const prepared = this.#records.prepare(format, key, value);
         const expiry = this.#records.has(fullKey) ? format.expiryAfterRead : format.expiry;
@@ -141,7 +140,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
       },
       delete: (key, options?: unknown, extra?: unknown) => {
         if (!this.#admitsWrite()) return;
-        refuseUnknownOptions("a transaction's delete", options, {}, extra);
+        checkStepOptions('delete', options, extra);
         this.#bufferRecord(bucket, key, { type: 'delete', key: keyBytes(format.fullKey(key)) });
       },
       index: (name) => {
@@ -225,7 +224,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   }
 
   async #read(key: Bytes, options: unknown): Promise<TransactionRead | undefined> {
-    refuseUnknownOptions("a transaction's get", options, {});
+    checkStepOptions('get', options);
     const bytes = keyBytes(key);
     this.firstKey ??= bytes;
     const name = bytesToMapKey(bytes);
@@ -246,7 +245,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
     value: unknown,
     options: unknown,
   ): Promise<BucketEntry<Output> | undefined> {
-    refuseUnknownOptions("a transaction's get", options, {});
+    checkStepOptions('get', options);
     const { format } = index;
     const written = [...(this.#indexed ?? [])].filter(({ indexes }) => indexes.format.prefix === format.prefix);
     const reader: IndexReader = {

@@ -6,12 +6,28 @@ import type { Expiry, TransactionCheck, TransactionOperation } from '@kvorum/com
 import { encodeUtf8, failureText, KvorumError, NO_EXPIRY, parseCounter } from '@kvorum/common';
 import { badRequest, checkVersion, counterDelta, keyBytes, valueBytes } from '../../calls/options/arguments.ts';
 import type { Bytes, ExpiryOptions } from '../../calls/key-value.ts';
-import { refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
+import type { OptionNames } from '../../calls/options/unknown-options.ts';
+import { expiry as expiryOptions, refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import { checkCounterExpiry, checkExpiry } from '../../keys/writes/write-options.ts';
 import type { Prepared } from '../buckets/bucket-format.ts';
 import type { Check, CounterOptions } from './transactions.ts';
 
 const conditions = ['version', 'exists', 'absent', 'value'] as const;
+
+/** The options of each step of a transaction. */
+const STEP_OPTIONS = {
+  check: {},
+  get: {},
+  put: expiryOptions satisfies OptionNames<ExpiryOptions>,
+  add: { min: true, max: true, ...expiryOptions } satisfies OptionNames<CounterOptions>,
+  delete: {},
+};
+
+/** `extra` is the argument after the options. */
+export function checkStepOptions(step: keyof typeof STEP_OPTIONS, options: unknown, extra?: unknown): void {
+  if (options !== undefined || extra !== undefined)
+    refuseUnknownOptions(`a transaction's ${step}`, options, STEP_OPTIONS[step], extra);
+}
 
 /** `encode` converts the expected value, if the condition has one. */
 export function checkStep<Value>(key: Bytes, check: Check<Value>, encode: (value: Value) => Bytes): TransactionCheck {
