@@ -106,7 +106,7 @@ function peerPart(message: Exclude<PeerMessage, { type: 'commits' }>, { from, to
     case 'redis-report':
       return part('heartbeat', NO_GROUP, 'Redis port report');
     case 'sync-wave':
-      return part('forward', NO_GROUP, `one sync for groups ${message.groups.join(', ')}`);
+      return part('forward', NO_GROUP, 'ignored');
     case 'large-request':
       return part('heartbeat', NO_GROUP, 'a large request is running');
     case 'time':

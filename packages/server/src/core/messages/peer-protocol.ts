@@ -15,7 +15,6 @@
  * - `spare` may name a removed node, which the layout tells apart.
  * - `disk-space` is sent while the sender can take less than 1 GiB. `memory` is sent every ten rounds, and when
  *   `isFull` changes. `clock-request` is sent at most every 10 s.
- * - A `sync-wave` without groups says that a wave will follow.
  */
 import type { GroupId, GroupReply, GroupRequest, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import type { StateRecord } from '../storage/storage-ports.ts';
@@ -100,7 +99,7 @@ export type PeerMessage =
     }
   /** The sender works on a large request. See grace-period.ts. */
   | { readonly type: 'large-request' }
-  /** This frame has the sender's part of the entries that `origin` causes in these groups. See sync-waves.ts. */
+  /** Sent only by release 0.8, and ignored. Its sender delays a sync for an answer, but for at most 20 ms. */
   | {
       readonly type: 'sync-wave';
       readonly origin: NodeId;

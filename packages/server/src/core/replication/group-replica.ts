@@ -234,14 +234,9 @@ export class GroupReplica {
     return this.#logReplica?.tickNeed(nowMs) ?? 'none';
   }
 
-  /**
-   * Has a leader propose in this turn, even if the WAL is busy: its queued writes, or else a tick if it has use for
-   * one.
-   *
-   * @internal
-   */
-  proposeNow(): void {
-    if (this.#logReplica === undefined || !this.serves) return;
+  /** Has a leader propose a tick in this turn, if it has use for one. @internal */
+  tickEarly(): void {
+    if (this.#logReplica === undefined) return;
     this.#logReplica.mayTickEarly = true;
     this.#host.wake(this.group);
   }

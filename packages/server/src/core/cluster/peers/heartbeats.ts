@@ -23,7 +23,7 @@ export interface HeartbeatHost {
   onHeartbeatRound(answers: ReadonlyMap<NodeId, HeartbeatReply>): void;
   onSuspected?(peer: NodeId): void;
   /** Reports the round-trip time of a heartbeat. */
-  onRoundTrip?(ms: number, peer: NodeId): void;
+  onRoundTrip?(ms: number): void;
 }
 
 export class Heartbeats {
@@ -214,7 +214,7 @@ export class Heartbeats {
       return;
     }
     const nowMs = this.#clock.monotonicMs();
-    if (message.round === this.#round) this.#host.onRoundTrip?.(nowMs - this.#roundStartedMs, from);
+    if (message.round === this.#round) this.#host.onRoundTrip?.(nowMs - this.#roundStartedMs);
     this.#lateReplies.onReply(health, message.round, nowMs);
     health.backlog.onReply(message.round, nowMs);
     health.heardMs = nowMs;

@@ -101,7 +101,6 @@ export class Coordination {
   readonly #home: GroupReplica;
   readonly #done: (reply: GroupReply) => void;
   #attempts = 0;
-  #releaseFollower: (() => void) | undefined;
   #kind: 'netted' | undefined;
   #base: Version = 0;
   readonly #votes = new Map<GroupId, Vote>();
@@ -155,8 +154,6 @@ export class Coordination {
   /** Rule 1. */
   #prepareAtOnce(shares: readonly Share[]): void {
     if (shares.length === 0) return this.#decide();
-    const { host } = this.#dependencies;
-    const isWave = host.shareSync(shares.map(({ group }) => group));
     let left = shares.length;
     let worst: Problem | undefined;
     for (const share of shares) {
@@ -164,10 +161,8 @@ export class Coordination {
         if (worst === undefined || worst.code === 'conflict') worst = problem ?? worst;
         left -= 1;
         if (left > 0) return;
-        if (worst !== undefined) return this.#abort(worst);
-        // The finishes go to the same groups, so they are likely to be a wave too.
-        if (isWave) this.#releaseFollower = host.postponeSync(this.#home);
-        this.#decide();
+        if (worst === undefined) this.#decide();
+        else this.#abort(worst);
       });
     }
   }
@@ -245,7 +240,7 @@ export class Coordination {
   }
 
   #decide(intentUses?: readonly GroupUse[]): void {
-    const { host, finisher, attempts } = this.#dependencies;
+    const { host, attempts } = this.#dependencies;
     const { owners } = this.#shares;
     const [own, ...others] = this.#shares.shares;
     const votes = others.map((share) => this.#votes.get(share.group) as Vote);
@@ -282,7 +277,6 @@ export class Coordination {
       // Rule 4. The verdict may be the stored one of an earlier request.
       const verdict = result.type === 'verdict' ? result : undefined;
       if (!isUnknown) for (const intent of intents) this.#finish(intent, verdict);
-      if (this.#releaseFollower !== undefined) finisher.whenSent(this.#releaseFollower);
       this.#done(reply);
     });
   }

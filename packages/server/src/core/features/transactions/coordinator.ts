@@ -39,9 +39,7 @@ export class Coordinator {
     const host: TransactionHost = {
       ...node,
       sendToLeader: (request, waiter) => (this.#isStopped ? waiter.reply(STOPPED) : node.sendToLeader(request, waiter)),
-      shareSync: (groups) => this.#mayShareSyncs() && node.shareSync(groups),
-      postponeSync: (home) => (this.#mayShareSyncs() ? node.postponeSync(home) : undefined),
-      mayDelayFinish: (group) => this.#mayShareSyncs() && node.mayDelayFinish(group),
+      mayDelayFinish: (group) => this.#mayDelayFinishes() && node.mayDelayFinish(group),
       admit: (replica, request, waiter) =>
         this.#isStopped ? waiter.reply(STOPPED) : node.admit(replica, request, waiter),
     };
@@ -59,8 +57,8 @@ export class Coordinator {
     this.large = new LargeQueue(this.#dependencies);
   }
 
-  /** Concurrent transactions share syncs anyway, and would only wait for each other's waves. */
-  #mayShareSyncs(): boolean {
+  /** Concurrent transactions share syncs anyway. */
+  #mayDelayFinishes(): boolean {
     return !this.#isStopped && this.#running.size <= 1;
   }
 

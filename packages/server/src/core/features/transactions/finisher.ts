@@ -47,7 +47,6 @@ export class Finisher {
   isDelaying = false;
   readonly #host: TransactionHost;
   readonly #fates: Fate[] = [];
-  readonly #onSent: (() => void)[] = [];
   /** Whether the fates leave at the end of this turn. */
   #isDue = false;
   /** Defined while the fates wait under rule 6. */
@@ -74,12 +73,6 @@ export class Finisher {
   /** Whether the intent needs neither a second finish nor a `resolve` for now (rule 5). */
   isFinishing(intent: IntentId): boolean {
     return this.#finishing.has(nameOf(intent));
-  }
-
-  /** Calls `done` once the fates that are known now have been sent. */
-  whenSent(done: () => void): void {
-    if (this.#fates.length === 0) done();
-    else this.#onSent.push(done);
   }
 
   /** Drops the intent before whatever this node sends to its group next. */
@@ -145,13 +138,11 @@ export class Finisher {
   #sendFates(): void {
     this.#isDue = false;
     const batches = batchesOf(this.#fates.splice(0), ({ group }) => group);
-    const homes = this.#roundsUnforgotten >= FORGET_ALONG_ROUNDS ? this.#forget() : [];
-    this.#host.shareSync([...new Set([...batches.map(([{ group }]) => group), ...homes])]);
+    if (this.#roundsUnforgotten >= FORGET_ALONG_ROUNDS) this.#forget();
     for (const batch of batches) {
       if (batches.length < NARROW.partitionsMax) this.#finishAll(batch[0].group, batch);
       else this.#finishWide(batch[0].group, batch);
     }
-    for (const done of this.#onSent.splice(0)) done();
   }
 
   /** Rule 5. */
@@ -192,8 +183,8 @@ export class Finisher {
     });
   }
 
-  /** Rule 2. Returns the homes. */
-  #forget(): GroupId[] {
+  /** Rule 2. */
+  #forget(): void {
     const records = [...this.#applied.values()];
     this.#applied.clear();
     this.#roundsUnforgotten = 0;
@@ -207,7 +198,6 @@ export class Finisher {
         if (isOwner) this.#inFlight.delete(name);
       });
     }
-    return records.map(({ home }) => home);
   }
 
   /** Rule 3. */

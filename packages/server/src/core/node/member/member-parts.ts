@@ -24,7 +24,6 @@ export function wireParts(
 ) {
   const upcalls: Upcalls = {
     onHeartbeatRound,
-    onRoundTrip: (peer, ms) => requests.waves.onRoundTrip(peer, ms),
     sendToLeader: (request, waiter) => requests.router.submitInternal(request, waiter),
     readPin: (from, request, waiter) => streams.snapshots.pins.read(from, request, waiter),
     connect: (layout) => parts.layoutApplier.connect(layout),

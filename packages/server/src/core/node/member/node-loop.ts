@@ -34,8 +34,6 @@ class CommitBatch {
   sinceMs = 0;
   /** The size of its log entries. */
   bytes = 0;
-  /** Whether its writes have sat out a hold. No later hold delays them. */
-  wasHeld = false;
   /** Whether it is committed even without writes, to time the disk. */
   isProbe = false;
   /** Whether a turn follows it even if no group has anything to do. */
@@ -101,7 +99,6 @@ export class NodeLoop {
   #running = false;
   #stopped = false;
   #committing: CommitBatch | undefined;
-  #isHeld = false;
   #next = new CommitBatch();
   /** The number of heartbeat rounds that the commit in flight has taken. */
   #commitRounds = 0;
@@ -146,24 +143,9 @@ export class NodeLoop {
     if (frame !== undefined && frame.waitsFor !== 'commit') this.#hurry(frame);
   }
 
-  /** Whether a commit is in flight. @internal */
-  get isCommitting(): boolean {
-    return this.#committing !== undefined;
-  }
-
-  /**
-   * Keeps the next commit from starting, so that writes that are on their way can join it (sync-waves.ts). @internal
-   */
-  holdCommits(isHeld: boolean): void {
-    this.#isHeld = isHeld;
-    if (isHeld) return;
-    this.#next.wasHeld = !this.#next.isEmpty;
-    this.schedule();
-  }
-
   /** Makes an empty commit, unless the WAL has work or the disk is full. @internal */
   probeDisk(): void {
-    if (this.isCommitting || !this.#next.isEmpty || this.#ports.storage.isFull) return;
+    if (this.#committing !== undefined || !this.#next.isEmpty || this.#ports.storage.isFull) return;
     this.#next.isProbe = true;
     this.#next.sinceMs = this.#ports.clock.monotonicMs();
     this.schedule();
@@ -328,7 +310,6 @@ export class NodeLoop {
 
   #startCommit(): void {
     if (this.#committing !== undefined || this.#next.isEmpty) return;
-    if (this.#isHeld && !this.#next.wasHeld) return;
     const batch = this.#next;
     this.#committing = batch;
     this.#commitRounds = 0;

@@ -41,7 +41,7 @@ function inOrder(parts: MemberParts): readonly MemberPart[] {
     parts.raise,
 
     parts.router,
-    parts.waves,
+    parts.sharedTicks,
     parts.transactions, // Before `quotaGuard`, whose refusals at a stop must not make a transaction send a request.
     parts.indexSweeper,
     parts.firstCounts,

@@ -16,7 +16,6 @@ import { SNAPSHOT_WINDOW } from '../../messages/peer-protocol.ts';
 import type { ClockWatch } from '../../cluster/peers/clock-watch.ts';
 import type { DiskSpeed } from '../../cluster/peers/disk-speed.ts';
 import type { Heartbeats } from '../../cluster/peers/heartbeats.ts';
-import type { SyncWaves } from '../../replication/sync-waves.ts';
 import type { Complaints } from '../../cluster/peers/complaints.ts';
 import type { PeerLiveness } from '../../cluster/peers/liveness.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
@@ -37,7 +36,6 @@ export interface PeerHandlers {
   readonly liveness: PeerLiveness;
   readonly complaints: Complaints;
   readonly diskSpeed: DiskSpeed;
-  readonly waves: SyncWaves;
   readonly clocks: ClockWatch;
   readonly layouts: LayoutManager;
   readonly router: Router;
@@ -122,7 +120,6 @@ export class PeerDispatcher {
         this.#handlers.loop.onDecisionRequest(from);
         return;
       case 'sync-wave':
-        this.#handlers.waves.onAnnouncement(from, message);
         return;
       case 'redis-report':
         this.#options.redis?.()?.onReport(from, message.report);

@@ -6,7 +6,7 @@
  * 2. The leader ticks when a deadline has passed, and at the pace of expiry if the last entry left overdue ones behind.
  * 3. It also ticks at an interval, which bounds the lease time that a restart can lose. The interval shrinks as the
  *    next deadline approaches. The leader may tick earlier, so that the ticks of all groups share a sync
- *    (sync-waves.ts).
+ *    (shared-ticks.ts).
  * 4. A linearizable read waits for a tick if it would show something whose deadline passed more than `READ_GRACE_MS`
  *    before it arrived.
  */

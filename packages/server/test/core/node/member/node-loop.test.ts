@@ -416,20 +416,3 @@ describe('a decide message', () => {
     expect(rig.sent).toEqual(['2: 2.decide 1.accepted', '3: 2.decide']);
   });
 });
-
-it('commits and acknowledges a held write on release, even if another hold begins before the next turn', () => {
-  const rig = new Rig();
-  rig.loop.holdCommits(true);
-  rig.turn(1, {
-    persist: { write: { group: 1, hardState: Uint8Array.of(1) }, receipt: 1 },
-    sendAfterPersist: [to(2, 'accepted')],
-  });
-  expect(rig.loop.isCommitting).toBe(false);
-  rig.loop.holdCommits(false);
-  rig.loop.holdCommits(true);
-  rig.clock.settle();
-  expect(rig.loop.isCommitting).toBe(true);
-  expect(rig.sent).toEqual([]);
-  rig.finishCommit();
-  expect(rig.sent).toEqual(['2: 1.accepted']);
-});

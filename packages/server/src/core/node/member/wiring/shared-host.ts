@@ -33,7 +33,6 @@ export function sharedHostOf({ ports, options, loop, upcalls }: Wiring, membersh
     incarnationOf: (node: NodeId) => heartbeats.incarnationOf(node),
     isAlive: (node: NodeId) => !heartbeats.suspects.has(node),
     seesLeader: (group: GroupId) => (replicas.get(group)?.leader ?? 0) !== 0,
-    servesWell,
     trailsLeader,
     isAvailable: (node: NodeId) => liveness.isAvailable(node),
     isDelayed: (node: NodeId) => heartbeats.healthOf(node).backlog.isDelayed,

@@ -42,10 +42,7 @@ export function wireMembership({ ports, options, loop, upcalls }: Wiring) {
   const heartbeatHost = {
     send,
     onHeartbeatRound: upcalls.onHeartbeatRound,
-    onRoundTrip: (ms: number, peer: NodeId) => {
-      measures.heartbeatRoundTrip.observe(ms / 1000);
-      upcalls.onRoundTrip(peer, ms);
-    },
+    onRoundTrip: (ms: number) => measures.heartbeatRoundTrip.observe(ms / 1000),
     onSuspected: () => measures.suspicions.add(1),
   };
   const heartbeats = new Heartbeats(clock, logger, [], heartbeatHost, options.settings.timings);

@@ -9,7 +9,7 @@ import { Admission } from '../../../features/admission.ts';
 import { DiskGuard } from '../../../replication/admission/disk-guard.ts';
 import { MemberBudgets } from '../../../replication/admission/member-budgets.ts';
 import { MemoryGuard } from '../../../replication/admission/memory-guard.ts';
-import { SyncWaves } from '../../../replication/sync-waves.ts';
+import { SharedTicks } from '../../../replication/ticks/shared-ticks.ts';
 import { PeerReadBudgets } from '../../../requests/peer-read-budgets.ts';
 import type { RouterHost } from '../../../requests/router.ts';
 import { Router } from '../../../requests/router.ts';
@@ -17,7 +17,6 @@ import { DelayNotice } from '../delay-notice.ts';
 import type { SharedHost } from './shared-host.ts';
 import type { ReplicationParts } from './wire-replication.ts';
 import type { Wiring } from './wiring.ts';
-import { IDS_PER_INCARNATION } from './wiring.ts';
 
 /** The parts of layers 1 to 3. */
 export type RequestParts = ReplicationParts & ReturnType<typeof wireRequests>;
@@ -50,13 +49,10 @@ export function wireRequests({ ports, options, loop, upcalls }: Wiring, shared: 
 
   const admit: RouterHost['admit'] = (replica, request, waiter, type) =>
     admission.admit(replica, request, waiter, type);
-  const waves = new SyncWaves(shared, incarnation * IDS_PER_INCARNATION);
   const transactions = new Coordinator(
     {
       ...shared,
       admit,
-      shareSync: (groups) => waves.start(groups),
-      postponeSync: (home) => waves.giveNotice(home),
       mayDelayFinish: (group) => {
         const replica = replicas.get(group);
         return (
@@ -103,7 +99,7 @@ export function wireRequests({ ports, options, loop, upcalls }: Wiring, shared: 
     diskGuard,
     budgets,
     memoryGuard,
-    waves,
+    sharedTicks: new SharedTicks(shared),
     transactions,
     quotaGuard,
     firstCounts,

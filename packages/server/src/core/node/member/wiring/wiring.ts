@@ -1,5 +1,5 @@
 /** What every layer of a member's parts is created from. */
-import type { GroupId, GroupLayout, GroupRequest, Layout, NodeId } from '@kvorum/common';
+import type { GroupId, GroupLayout, GroupRequest, Layout } from '@kvorum/common';
 import type { HeartbeatReplies } from '../../../cluster/peers/liveness.ts';
 import type { GroupReplica, Waiter } from '../../../replication/group-replica.ts';
 import type { RouterHost } from '../../../requests/router.ts';
@@ -16,7 +16,6 @@ export interface Wiring {
 /** The calls from a part to one that is created later. No constructor may make them. */
 export interface Upcalls {
   readonly onHeartbeatRound: (replies: HeartbeatReplies) => void;
-  readonly onRoundTrip: (peer: NodeId, ms: number) => void;
   readonly sendToLeader: (request: GroupRequest, waiter: Waiter) => void;
   readonly readPin: RouterHost['readPin'];
   readonly connect: (layout: Layout) => void;
@@ -27,7 +26,5 @@ export interface Upcalls {
 
 /** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
 export const TRANSFERS_PER_INCARNATION = 2 ** 20;
-/**
- * The size of the range in which each incarnation numbers its barriers, pins and cluster snapshots, and its sync waves.
- */
+/** The size of the range in which each incarnation numbers its barriers, pins and cluster snapshots. */
 export const IDS_PER_INCARNATION = 2 ** 28;
