@@ -156,10 +156,10 @@ export class ClientCore {
     const { layout } = this;
     // Overload must not cost the client its leases.
     if (this.isBusy && definitionOf(operation.type).hasPriority !== true) this.#rejectAsBusy(call);
-    else if (layout === undefined || this.#closed) this.#start([call], timeoutMs, undefined, wanted);
+    else if (layout === undefined || this.#closed) this.#start([call], timeoutMs, wanted);
     else if (this.#admit(call, layout)) {
       if (isBatched(operation)) this.#addToBatch(call, layout, this.#ports.clock.monotonicMs() + timeoutMs, wanted);
-      else this.#start([call], timeoutMs, undefined, wanted);
+      else this.#start([call], timeoutMs, wanted);
     }
     return call;
   }
@@ -303,13 +303,12 @@ export class ClientCore {
 
   #startBatch(block: Block): void {
     const calls = openOf(block.calls);
-    if (calls.length === 0) this.#batcher.onEnded(block);
-    else this.#start(calls, block.deadlineMs - block.leftMs, block, block.freshness);
+    if (calls.length > 0) this.#start(calls, block.deadlineMs - this.#ports.clock.monotonicMs(), block.freshness);
   }
 
-  #start(calls: readonly Call[], timeoutMs: number, block?: Block, wanted?: Freshness): void {
+  #start(calls: readonly Call[], timeoutMs: number, wanted?: Freshness): void {
     this.#checkForFreeze();
-    const task = this.#tasks.add(calls, timeoutMs, block, wanted, (calls[0] as Call).address?.group ?? 0);
+    const task = this.#tasks.add(calls, timeoutMs, wanted, (calls[0] as Call).address?.group ?? 0);
     if (this.#closed) this.#tasks.fail(task, 'closed', 'the client is closed');
     else if (this.#clusterMismatch !== undefined) {
       // The original cluster may be back for the next operation.
@@ -372,7 +371,6 @@ export class ClientCore {
   }
 
   #onEnded(task: Task): void {
-    if (task.block !== undefined) this.#batcher.onEnded(task.block);
     if (this.#waitingForLayout.size > 0) this.#waitingForLayout.delete(task);
   }
 

@@ -8,25 +8,6 @@ export const defaultClientTimings = {
   backlogMsMax: 500,
   /** The calls that may then wait. Further ones fail with `busy`. */
   backlogMax: 16_384,
-  /** Commands are delayed for batching only if this many callers write again in the turn of their replies. */
-  lingerCommandsMin: 4,
-  /**
-   * Fewer concurrent callers than this do not keep a server busy, so their commands are delayed only under congestion.
-   */
-  lingerCallersMin: 48,
-  /** The longest batching delay, before the addition for each batch. */
-  lingerMsMax: 5,
-  /** The delay ends at this size, beside which a frame and an fsync cost little. */
-  lingerBytesMax: 256 * 1024,
-  /** Added to the delay for each batch in flight, since each is work for a group. */
-  lingerMsPerBlock: 0.4,
-  /** Added to that size for each waiting batch. */
-  lingerBytesPerBlock: 1024,
-  /**
-   * The batching delay of few callers while a server is congested. Replies then take tens of milliseconds, so less
-   * would gather little.
-   */
-  congestedLingerMsMax: 50,
   /** Commands whose deadlines differ by at most this can share a batch. */
   sharedDeadlineMsMax: 20,
   /** A leader that is silent for less than this has no successor yet. It is about one election timeout. */

@@ -15,10 +15,9 @@ export interface Destination {
 }
 
 export class Blocks {
-  readonly all: Block[] = [];
-  /** The number of calls in all blocks, and their total weight. */
+  /** The number of calls in all blocks. */
   calls = 0;
-  weight = 0;
+  readonly #all: Block[] = [];
   /** The latest block of each group, indexed by group id. */
   readonly #latest: (Block | undefined)[] = [];
   readonly #sharedDeadlineMsMax: number;
@@ -36,20 +35,18 @@ export class Blocks {
       latest.deadlineMs = Math.max(latest.deadlineMs, deadlineMs);
       latest.weight += weight;
     } else {
-      const block = {
-        calls: [call],
-        freshness,
-        earliestMs: deadlineMs,
-        deadlineMs,
-        weight,
-        leftMs: Infinity,
-        servedOver: undefined,
-      };
+      const block = { calls: [call], freshness, earliestMs: deadlineMs, deadlineMs, weight };
       this.#latest[group] = block;
-      this.all.push(block);
+      this.#all.push(block);
     }
     this.calls += 1;
-    this.weight += weight;
+  }
+
+  /** Removes and returns all blocks. */
+  take(): Block[] {
+    this.calls = 0;
+    this.#latest.length = 0;
+    return this.#all.splice(0);
   }
 
   #isLike(block: Block, deadlineMs: number, freshness: Freshness | undefined): boolean {

@@ -11,7 +11,7 @@ import { checkInvariant } from '@kvorum/common/internal';
 import type { GroupChannel } from '../state/group-channel.ts';
 import type { Freshness } from '../levels.ts';
 import type { ClientPorts } from '../routing/client-ports.ts';
-import type { Block, Call, OperationResult, Task } from '../state/task.ts';
+import type { Call, OperationResult, Task } from '../state/task.ts';
 import { hasUnrefusedSend, isUnderWay, mayBeApplied, openOf, operationOf, reservationOf } from '../state/task.ts';
 import type { Window } from '../state/window.ts';
 import { bytesInWindow } from '../state/window.ts';
@@ -55,21 +55,14 @@ export class Tasks {
     return this.#tasks.values(isWanted);
   }
 
-  add(
-    calls: readonly Call[],
-    timeoutMs: number,
-    block: Block | undefined,
-    wanted: Freshness | undefined,
-    group: GroupId,
-  ): Task {
-    const now = block?.leftMs ?? this.#ports.clock.monotonicMs();
+  add(calls: readonly Call[], timeoutMs: number, wanted: Freshness | undefined, group: GroupId): Task {
+    const now = this.#ports.clock.monotonicMs();
     const freshness: Freshness | undefined = wanted?.level === 'eventual' ? { level: 'eventual' } : wanted;
     this.#lastTask += 1;
     const task: Task = {
       id: this.#lastTask,
       calls,
       open: calls.length,
-      block,
       group,
       startMs: now,
       deadlineMs: now + timeoutMs,
@@ -155,7 +148,7 @@ export class Tasks {
   }
 
   #replace(task: Task, batches: readonly (readonly Call[])[]): void {
-    const fresh = { block: undefined, bytes: 0, attempt: undefined, attemptEndsMs: Infinity, hedge: undefined };
+    const fresh = { bytes: 0, attempt: undefined, attemptEndsMs: Infinity, hedge: undefined };
     const parts = batches.map((calls) => {
       this.#lastTask += 1;
       return { ...task, ...fresh, id: this.#lastTask, calls, open: calls.length };

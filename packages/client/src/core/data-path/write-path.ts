@@ -10,7 +10,6 @@ import type { Clock, CommandResult, GroupReply, NodeId, Problem, Served } from '
 import { failureText, nodeName, operationTypes } from '@kvorum/common';
 import { breachText, checkInvariant, reasonOf } from '@kvorum/common/internal';
 import { BlockRequest } from './block-request.ts';
-import { travelsAlone } from './blocks.ts';
 import type { Channels } from '../routing/channels.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
 import { mark } from '../marks.ts';
@@ -132,9 +131,6 @@ export class WritePath {
     // sent.
     const hasResults = answer.type === 'reply' && answer.body.type === 'results';
     if (hasResults) task.link?.onWriteAnswered({ startMs: task.attemptStartMs, isRetry: task.attempts > 1 });
-    // Two-phase commit takes longer than a write without any congestion.
-    if (hasResults && task.attempts === 1 && task.block !== undefined && !travelsAlone(calls[0] as Call))
-      task.block.servedOver = task.link;
     const refusals = hasResults ? this.#onResults(task, calls, channel, answer.body) : [];
     const [refused] = refusals;
     if (!isUnderWay(task)) return;

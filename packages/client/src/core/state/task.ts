@@ -94,9 +94,6 @@ export interface Block {
   earliestMs: number;
   deadlineMs: number;
   weight: number;
-  leftMs: number;
-  /** The link that brought its results, if the first attempt did. Only then is its latency that of a write. */
-  servedOver: NodeLink | undefined;
 }
 
 /** The part of a group's channel that a task uses. */
@@ -124,8 +121,6 @@ export interface Task {
   calls: readonly Call[];
   /** The number of open calls. The task ends with the last one. */
   open: number;
-  /** The block that the task began as; undefined if it bypassed the batcher. */
-  readonly block: Block | undefined;
   /** The target group: the one that the caller named, as for a page, or else that of the keys. */
   group: GroupId;
   readonly startMs: number;
