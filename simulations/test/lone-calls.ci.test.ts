@@ -72,9 +72,9 @@ function watchPuts({ world, call }: ReturnType<typeof start>, core: ClientCore):
   };
 }
 
-it('a lone put takes two turns of each node, and an accept and its answer per follower', () => {
+it('a lone put takes four turns of the leader, two of each follower, and an accept and its answer per follower', () => {
   const { call, costOf } = start();
-  expect(costOf(() => call(PUT))).toEqual({ turns: 6, peerFrames: 4, clientFrames: 1 });
+  expect(costOf(() => call(PUT))).toEqual({ turns: 8, peerFrames: 4, clientFrames: 1 });
 });
 
 it('a lone get takes two turns of the leader, and one of one follower', () => {
@@ -94,7 +94,7 @@ it('a get asks one follower even if heartbeat rounds have passed since the last'
 it('an event from the leader adds a frame to its put, and no turn', () => {
   const cluster = start();
   const put = watchPuts(cluster, cluster.world.client().core);
-  expect(cluster.costOf(put)).toEqual({ turns: 6, peerFrames: 4, clientFrames: 2 });
+  expect(cluster.costOf(put)).toEqual({ turns: 8, peerFrames: 4, clientFrames: 2 });
 });
 
 it('only a follower with a watch gets its decisions at once, also for the first put after a pause', () => {
@@ -102,7 +102,7 @@ it('only a follower with a watch gets its decisions at once, also for the first 
   const { world, core } = cluster;
   const follower = world.processes.find((process) => world.node(process)?.id !== core.leaderOf(1)) as number;
   const put = watchPuts(cluster, world.clients.add(undefined, world.address(follower)).core);
-  expect(cluster.costOf(put)).toEqual({ turns: 7, peerFrames: 5, clientFrames: 2 });
+  expect(cluster.costOf(put)).toEqual({ turns: 9, peerFrames: 5, clientFrames: 2 });
   for (const pauseMs of [900, 1510, 2030]) {
     world.runFor(pauseMs);
     expect(put()).toBeLessThan(2);

@@ -177,7 +177,6 @@ export function scriptedReplica(
   const nothing = (): void => undefined;
   const replica = new GroupReplica(protocol, seatOf(group), {
     wake: nothing,
-    wakeToWrite: nothing,
     onEvent: nothing,
     ...host,
   });

@@ -6,8 +6,8 @@
  * A _race_ is a read round that asks all members. Later rounds ask only the fastest of them that complete a majority,
  * because each message costs CPU time at both ends (the "thrifty" variant of Moraru, Andersen and Kaminsky, "There Is
  * More Consensus in Egalitarian Parliaments", 2013, section 6). The others are asked too if another step runs before a
- * majority has confirmed. A heartbeat round calls for a new race if it finds a read unconfirmed, a member silent, or
- * the last race `ROUNDS_PER_RACE` read rounds ago.
+ * majority has confirmed, except for the first few steps that bring more reads. A heartbeat round calls for a new race
+ * if it finds a read unconfirmed, a member silent, or the last race `ROUNDS_PER_RACE` read rounds ago.
  *
  * Invariants: round numbers are unique within the ballot; a read that arrives during a round waits for the next one; no
  * round starts before every inherited entry is decided.
@@ -27,6 +27,8 @@ interface Round {
 
 /** About this many read rounds of a rarely read group can wait for a member that has become slow. */
 const ROUNDS_PER_RACE = 8;
+/** Concurrent readers queue behind every round. More waiting reads than this suggest that a member is slow. */
+const USUAL_WAITING_MAX = 8;
 
 const nobody: readonly NodeId[] = [];
 
@@ -40,6 +42,8 @@ export class ReadRounds {
   #lastRace = 0;
   #current: Round | undefined;
   #waiting: number[] = [];
+  /** Whether this step has added a read. */
+  #hasNewRead = false;
 
   constructor(others: readonly NodeId[]) {
     this.#others = others;
@@ -54,6 +58,7 @@ export class ReadRounds {
 
   add(ticket: number): void {
     this.#waiting.push(ticket);
+    this.#hasNewRead = true;
   }
 
   /** Starts a round if reads are waiting and no round is in flight. */
@@ -68,7 +73,10 @@ export class ReadRounds {
   /** Returns the members to ask for confirmation of the current round. Called once per step. */
   ask(): { readonly round: number; readonly members: readonly NodeId[] } {
     const round = this.#current;
-    if (round === undefined || round.asked === this.#others.length) return { round: 0, members: nobody };
+    const isUsualWait = this.#hasNewRead && this.#waiting.length <= USUAL_WAITING_MAX;
+    this.#hasNewRead = false;
+    if (round === undefined || round.asked === this.#others.length || (round.asked > 0 && isUsualWait))
+      return { round: 0, members: nobody };
     const members = this.#others.slice(round.asked, round.asked === 0 ? this.#askedFirst : undefined);
     round.asked += members.length;
     return { round: round.number, members: members.filter((member) => !round.confirmed.has(member)) };

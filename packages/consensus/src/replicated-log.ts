@@ -26,7 +26,7 @@ export interface LogTypes {
 }
 
 /** The part that a message plays in replicating entries under a stable leader. @internal */
-export type MessagePurpose = 'entries' | 'acknowledgement' | 'decision' | 'other';
+export type MessagePurpose = 'entries' | 'decision' | 'other';
 
 /** The wire and disk encoding of a protocol's types. Every `read` method throws a DecodeError on malformed input. */
 export interface LogCodec<T extends LogTypes> {
@@ -248,12 +248,6 @@ export interface ReplicatedLog<T extends LogTypes> {
   readonly hasQuorum: boolean;
   /** Returns the entries in [from, to), decided or not. They must not be compacted. */
   entries(from: number, to: number): readonly Entry[];
-  /**
-   * Whether a leader's input may wait for the next step, because it leads to no message and no outcome. Default: false.
-   *
-   * @internal
-   */
-  canDefer?(input: Input<T>): boolean;
   /**
    * Whether it follows a live leader, so that decisions and its own writes only make entries applicable. Default:
    * false.

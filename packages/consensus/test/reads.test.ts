@@ -100,13 +100,15 @@ describe('rule 18: a read', () => {
     expect(cluster.outcomeOf(ticket)).toBe('index 1');
   });
 
-  it('checks with the remaining members if another read arrives before it is confirmed', () => {
+  it('checks with the remaining members if a ninth read arrives before it is confirmed', () => {
     const cluster = clusterWithLeader();
     cluster.read(1);
     cluster.deliverAll();
     const ticket = cluster.read(1);
     cluster.packets = [];
     cluster.takeTrace();
+    for (let reads = 0; reads < 8; reads += 1) cluster.read(1);
+    expect(cluster.takeTrace()).toEqual([]);
     cluster.read(1);
     expect(cluster.takeTrace()).toEqual(['n1->n3 read-check 1.n1 #2']);
     cluster.deliverAll();

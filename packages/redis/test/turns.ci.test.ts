@@ -37,15 +37,15 @@ function start() {
 }
 
 it.each([
-  { name: 'HSET', words: ['hset', 'hash', 'field', '1'], turnsMax: 5.5 },
-  { name: 'script that writes', words: ['eval', "return redis.call('incr', KEYS[1])", '1', 'n'], turnsMax: 5.5 },
+  { name: 'HSET', words: ['hset', 'hash', 'field', '1'], turnsMax: 6.5 },
+  { name: 'script that writes', words: ['eval', "return redis.call('incr', KEYS[1])", '1', 'n'], turnsMax: 6.5 },
   { name: 'MGET across partitions', words: ['mget', 'a', 'b', 'c', 'd'], turnsMax: 3.5 },
 ])('a lone $name takes at most $turnsMax turns', async ({ words: [name, ...args], turnsMax }) => {
   const { redis, turnsPer } = start();
   expect(await turnsPer(() => redis.call(name, ...args))).toBeLessThanOrEqual(turnsMax);
 });
 
-it('a job from a backlog takes at most 12 turns', async () => {
+it('a job from a backlog takes at most 15 turns', async () => {
   const { time, turnsPer, startWorker } = start();
   const { queue, worker } = startWorker(1);
   await time.until(queue.addBulk(Array(3 * CALLS).fill({ name: 'job', data: {} })));
@@ -53,14 +53,14 @@ it('a job from a backlog takes at most 12 turns', async () => {
     if (!worker.isRunning()) void worker.run();
     return once(worker, 'completed');
   };
-  expect(await turnsPer(nextJob)).toBeLessThanOrEqual(12);
+  expect(await turnsPer(nextJob)).toBeLessThanOrEqual(15);
 });
 
-it('a job that finds its worker waiting takes at most 78 turns', { tags: 'release' }, async () => {
+it('a job that finds its worker waiting takes at most 94 turns', { tags: 'release' }, async () => {
   const { turnsPer, startWorker } = start();
   const { queue, worker } = startWorker(5);
   void worker.run();
   const interval = () => new Promise((resolve) => setTimeout(resolve, JOB_INTERVAL_MS));
   const runJob = () => Promise.all([once(worker, 'completed'), queue.add('job', {}), interval()]);
-  expect(await turnsPer(runJob)).toBeLessThanOrEqual(78);
+  expect(await turnsPer(runJob)).toBeLessThanOrEqual(94);
 });

@@ -113,7 +113,6 @@ function readPurpose(reader: Reader): MessagePurpose {
     type = readKind(reader, messageKinds);
   }
   if (type === 'accept') return 'entries';
-  if (type === 'accepted') return 'acknowledgement';
   return type === 'decide' ? 'decision' : 'other';
 }
 

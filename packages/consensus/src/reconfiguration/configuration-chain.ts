@@ -204,13 +204,6 @@ export class ConfigurationChain implements ReplicatedLog<ChainTypes>, Reconfigur
     return number >= this.configuration.number && coversStart && this.#instance.isPlausible(proof);
   }
 
-  canDefer(input: Input<ChainTypes>): boolean {
-    if (this.#isChanging() || (input.type !== 'message' && input.type !== 'persisted' && input.type !== 'read'))
-      return false;
-    const own = this.#forInstance(input);
-    return own !== undefined && this.#instance.canDefer(own);
-  }
-
   get isFollowing(): boolean {
     return !this.#isChanging() && this.#instance.isFollowing;
   }

@@ -139,37 +139,6 @@ export class Leader {
   }
 
   /**
-   * Whether earlier reads await their confirmation. A new read cannot start a round before the step that serves or
-   * refuses them.
-   */
-  get hasPendingReads(): boolean {
-    return this.#reads.waiting;
-  }
-
-  /**
-   * Whether the leader's own WAL write cannot advance the applicable index yet, because no follower has accepted
-   * entries beyond that index.
-   */
-  get awaitsFollowers(): boolean {
-    if (this.#phase.type !== 'accepting' || this.#majority === 1) return false;
-    const { applicableIndex, decidedIndex } = this.#state;
-    if (decidedIndex > applicableIndex) return false;
-    for (const member of this.#phase.progress.values()) {
-      if (member.stage !== 'accepting' || member.acceptedIndex > applicableIndex) return false;
-    }
-    return true;
-  }
-
-  /**
-   * Whether an `accepted` message decides nothing new, and no unsent entry is waiting for room in the member's window.
-   */
-  isRedundant(from: NodeId, { acceptedIndex }: MessageOf<'accepted'>): boolean {
-    const member = this.#progressOf(from);
-    const { decidedIndex, log } = this.#state;
-    return member?.stage === 'accepting' && acceptedIndex <= decidedIndex && member.sentIndex === log.length;
-  }
-
-  /**
    * Starts the prepare phase. The leader persists its own promise before it sends the first prepare, so that promise
    * already counts when the first answer arrives.
    */

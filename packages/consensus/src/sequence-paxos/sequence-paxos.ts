@@ -156,15 +156,6 @@ export class SequencePaxos implements ReplicatedLog<SequencePaxosTypes> {
   }
 
   /** @internal */
-  canDefer(input: SequencePaxosInput): boolean {
-    const role = this.#role;
-    if (role.kind !== 'leader') return false;
-    if (input.type === 'persisted') return role.awaitsFollowers;
-    if (input.type === 'read') return role.hasPendingReads;
-    return input.type === 'message' && input.message.type === 'accepted' && role.isRedundant(input.from, input.message);
-  }
-
-  /** @internal */
   get isFollowing(): boolean {
     return this.#role.kind === 'follower' && this.#learner === undefined && this.seesLeader;
   }

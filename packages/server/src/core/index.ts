@@ -35,7 +35,6 @@ export type {
   ReplicationProtocol,
   Traits,
   unknownProtocol,
-  Urgency,
   withBasicOperations,
 } from './replication/replication-protocol.ts';
 export { refusal } from './messages/replies.ts';

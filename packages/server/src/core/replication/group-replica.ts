@@ -51,8 +51,6 @@ export type { Waiter };
 export interface ReplicaHost {
   /** The replica has something to do at the end of this turn. */
   wake(group: GroupId): void;
-  /** The replica has something to write, and needs no step before the WAL can take it. */
-  wakeToWrite(group: GroupId): void;
   onEvent(group: GroupId, event: ReplicaEvent): void;
   /** The replica's heartbeat or its hosts may change. @internal */
   onChange?(): void;
@@ -64,9 +62,6 @@ interface Waiting {
   /** Whether `IntentWaits` is running the request again. The waiter then belongs to that wait. */
   readonly isRerun: boolean;
 }
-
-/** Bounds the frames that deferred messages keep in memory. */
-const DEFERRED_INPUTS_MAX = 16;
 
 export class GroupReplica {
   readonly group: GroupId;
@@ -84,14 +79,12 @@ export class GroupReplica {
   /** Undefined unless the replica has a log. @internal */
   readonly cuts: Cuts | undefined;
   readonly #replica: Replica;
-  /** The same replica if it is a log replica. Any other gets a step for every input, and cannot be paused. */
+  /** The same replica if it is a log replica. Any other gets a step for every round, and cannot be paused. */
   readonly #logReplica: LogReplica<LogTypes> | undefined;
   readonly #host: ReplicaHost;
   /** The heartbeat as of the last step, cached for all peers that ask before the next. */
   #heartbeat: Uint8Array | undefined;
   #inputs: ReplicaInput[] = [];
-  /** Whether an input has asked for a step. */
-  #isAwake = false;
   #waiting = new NumberMap<Waiting>();
   #lastTicket = 0;
   /** The number of operations submitted since `takeOperations`. */
@@ -241,12 +234,12 @@ export class GroupReplica {
     this.#host.wake(this.group);
   }
 
-  /** Whether a follower has left a full batch of entries for later (deferral.ts). @internal */
+  /** Whether a follower has left a full batch of entries for later (batched-apply.ts). @internal */
   get isApplyDue(): boolean {
-    return this.#logReplica?.deferral.isBatchFull === true;
+    return this.#logReplica?.batchedApply.isBatchFull === true;
   }
 
-  /** Wakes a follower to apply the entries that it has left for later (deferral.ts). @internal */
+  /** Wakes a follower to apply the entries that it has left for later (batched-apply.ts). @internal */
   applyNow(): void {
     if (this.#logReplica?.endApplyDeferral() === true) this.#host.wake(this.group);
   }
@@ -271,13 +264,9 @@ export class GroupReplica {
     this.input({ type: 'request', ticket, request: waiting.request });
   }
 
-  /** Queues the input for the next step. Its urgency decides when that step runs. */
+  /** Queues the input for the step at the end of this turn. */
   input(input: ReplicaInput): void {
-    const inputs = this.#inputs.push(input);
-    const urgency = this.#isAwake ? 'now' : (this.#logReplica?.deferral.urgencyOf(input) ?? 'now');
-    if (urgency === 'next-step' && inputs <= DEFERRED_INPUTS_MAX) return;
-    if (urgency !== 'now') return this.#host.wakeToWrite(this.group);
-    this.#isAwake = true;
+    this.#inputs.push(input);
     this.#host.wake(this.group);
   }
 
@@ -292,7 +281,7 @@ export class GroupReplica {
     return this.#logReplica?.credit.readClock();
   }
 
-  /** Steps the replica, unless the round is redundant. That also ends the wait of deferred inputs. @internal */
+  /** Steps the replica, unless the round is redundant. @internal */
   onHeartbeatRound(
     answers: ReadonlyMap<NodeId, Uint8Array>,
     stalled: boolean,
@@ -302,7 +291,7 @@ export class GroupReplica {
   ): void {
     this.intentWaits?.onHeartbeatRound(this.logState?.revision ?? 0);
     const round = { type: 'heartbeat-round', answers, stalled, delayed, unwanted } as const;
-    if (this.#isAwake || this.#logReplica?.canSkip(round, nowMs, this.#inputs.length > 0) !== true) this.input(round);
+    if (this.#inputs.length > 0 || this.#logReplica?.canSkip(round, nowMs) !== true) this.input(round);
   }
 
   /** Whether a repetition of the last round would change nothing. If so, this call replaces that round. @internal */
@@ -320,7 +309,6 @@ export class GroupReplica {
     if (this.reservations?.isActive === true) this.reservations.advance();
     const inputs = this.#inputs;
     this.#inputs = [];
-    this.#isAwake = false;
     this.#forgetHeartbeat();
     const effects = this.#replica.step(inputs, nowMs, share);
     for (const { ticket, reply } of effects.outcomes) {
@@ -345,12 +333,12 @@ export class GroupReplica {
   writeMessage(writer: Writer, message: unknown): boolean {
     const start = writer.length;
     this.#replica.writeMessage(writer, message);
-    return this.#logReplica?.deferral.purposeAt(writer.memory, start) === 'decision';
+    return this.#logReplica?.purposeAt(writer.memory, start) === 'decision';
   }
 
   /** Whether the message that was written at this offset only replicates entries. @internal */
   hasEntriesAt(writer: Writer, start: number): boolean {
-    return this.#logReplica?.deferral.purposeAt(writer.memory, start) === 'entries';
+    return this.#logReplica?.purposeAt(writer.memory, start) === 'entries';
   }
 
   /** Answers all pending requests with a refusal. The replica takes no further step. */

@@ -1,17 +1,25 @@
 /**
  * A replica of a group whose protocol is a replicated log. Each step decodes the turn's inputs, proposes the queued
  * writes, steps the `ReplicatedLog`, applies the decided entries and serves reads. A leader with nothing to propose may
- * tick (tick-schedule.ts). `ColdWrites`, `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile. Inputs
- * that nobody waits for get no step of their own (deferral.ts).
+ * tick (tick-schedule.ts). `ColdWrites`, `Proposals`, `Applier` and `ReadQueue` hold the requests meanwhile.
  *
  * State: the inputs and effects of the current step, and an election or leadership transfer in progress. Invariant:
  * each proposal is answered once. It gets its result if this replica led without interruption until the proposal was
  * decided, or transferred leadership and still saw it decided. Otherwise it gets `outcome-unknown`.
  */
 import type { GroupLayout, GroupReply, GroupRequest, LogFields, NodeId, Served, Writer } from '@kvorum/common';
-import { Arena, decodeAll, DecodeError, operationsIn } from '@kvorum/common';
+import { Arena, decodeAll, DecodeError, operationsIn, Reader } from '@kvorum/common';
 import { encodeAll } from '@kvorum/common/internal';
-import type { Effects, Input, LogCodec, LogEvent, LogTypes, ReplicatedLog, Term } from '@kvorum/consensus';
+import type {
+  Effects,
+  Input,
+  LogCodec,
+  LogEvent,
+  LogTypes,
+  MessagePurpose,
+  ReplicatedLog,
+  Term,
+} from '@kvorum/consensus';
 import { mark } from '../support/marks.ts';
 import type { ReplySink } from '../messages/replies.ts';
 import { refusal } from '../messages/replies.ts';
@@ -24,7 +32,7 @@ import { assign } from './assignment.ts';
 import { ColdWrites } from './admission/cold-writes.ts';
 import { checkedStep } from './checked-step.ts';
 import { DecisionGate } from './decision-gate.ts';
-import { Deferral } from './inputs/deferral.ts';
+import { BatchedApply } from './inputs/batched-apply.ts';
 import { HeldMessages } from './inputs/held-messages.ts';
 import type { LogProtocol, OpenedLog } from './log-protocol.ts';
 import { openLog, refusalOfLog } from './log-protocol.ts';
@@ -66,7 +74,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly #writeOf: OpenedLog<T>['writeOf'];
   readonly #state: GroupState;
   readonly #time: TickSchedule<T>;
-  readonly deferral: Deferral<T>;
+  readonly batchedApply: BatchedApply<T>;
   readonly #rounds: RedundantRounds;
   readonly #proposals: Proposals;
   readonly #applier: Applier<T>;
@@ -111,7 +119,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#time = new TickSchedule(seat, this.#log, this.#state, this.cuts, stamp);
     this.credit = this.#time.credit;
     this.#proposals = new Proposals(settings.limits, seat.limits, metrics, this.#arena, this.#time.expiryPacer);
-    this.deferral = new Deferral(this.#log, this.#codec, () => this.#hasWaiters() || this.#time.hasImminentDeadline);
+    this.batchedApply = new BatchedApply(this.#log, () => this.#hasWaiters() || this.#time.hasImminentDeadline);
     this.#heartbeats = new PeerHeartbeats(this.#codec);
     this.#rounds = new RedundantRounds(settings.timings, {
       isSteady: () => this.#isSteady(),
@@ -231,7 +239,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#takeInputs(inputs, nowMs);
     if (!this.#isParking()) this.#propose(nowMs);
     const effects = this.#stepLog(nowMs);
-    const isDeferred = !this.#isApplying() && this.deferral.defersApply(inputs, this.#state.applied.index);
+    const isDeferred = !this.#isApplying() && this.batchedApply.defersApply(inputs, this.#state.applied.index);
     if (!isDeferred) this.#apply(nowMs, share);
     this.#answer(nowMs);
     return this.#endStep(inputs, effects, nowMs);
@@ -271,8 +279,9 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   /**
-   * Prepares the next step. The order is free, except that `RedundantRounds` needs the effects. `Deferral` must note
-   * its role no earlier than this phase: the role depends on who still waits, and `defersApply` reads the old one.
+   * Prepares the next step. The order is free, except that `RedundantRounds` needs the effects. `BatchedApply` must
+   * note its role no earlier than this phase: the role depends on who still waits, and `defersApply` reads the old
+   * one.
    */
   #endStep(inputs: readonly ReplicaInput[], effects: Effects<T>, nowMs: number): ReplicaEffects {
     this.mayTickEarly = false;
@@ -280,7 +289,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     if (installedProof !== undefined && this.#log.applicableIndex >= applied.index) this.#state.noteInstalled();
     const taken = this.#takeEffects(effects, nowMs);
     if (this.#postponedAssignment !== undefined) this.#resumeAssignment(this.#postponedAssignment);
-    this.deferral.onStepEnd();
+    this.batchedApply.onStepEnd();
     this.#rounds.onStep(inputs, taken, nowMs);
     return taken;
   }
@@ -321,7 +330,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     const mayWait = !this.#proposals.isAwaited && !this.#reads.isWaiting && !this.#isApplying();
     if (mayWait && workBudget.postpones(group, this.#log.applicableIndex - applied.index)) return;
     if (!this.#applier.apply(nowMs, share)) return;
-    this.deferral.onApplied();
+    this.batchedApply.onApplied();
     this.#events.push({ type: 'applied' });
     const workBytes = this.#state.totalWorkBytes - totalWorkBytes;
     if (workBytes === 0) return;
@@ -330,8 +339,8 @@ export class LogReplica<T extends LogTypes> implements Replica {
     this.#time.onWork(durationMs);
   }
 
-  canSkip(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number, hasInputs: boolean): boolean {
-    const skips = this.#rounds.trySkip(round, hasInputs, nowMs);
+  canSkip(round: Extract<ReplicaInput, { type: 'heartbeat-round' }>, nowMs: number): boolean {
+    const skips = this.#rounds.trySkip(round, nowMs);
     if (skips) this.#time.onSkippedRound(this.leader, nowMs);
     return skips;
   }
@@ -414,7 +423,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   /** Has the next step apply the decided entries. Returns false if there is none. */
   endApplyDeferral(): boolean {
     if (this.#log.applicableIndex <= this.#state.applied.index) return false;
-    this.deferral.endApplyDeferral();
+    this.batchedApply.endApplyDeferral();
     return true;
   }
 
@@ -684,5 +693,10 @@ export class LogReplica<T extends LogTypes> implements Replica {
 
   writeMessage(writer: Writer, message: unknown): void {
     this.#codec.writeMessage(writer, message);
+  }
+
+  /** The purpose of the outgoing message at this offset, which decides how long its frame may wait. */
+  purposeAt(bytes: Uint8Array, start: number): MessagePurpose {
+    return this.#codec.readPurpose?.(new Reader(bytes, start)) ?? 'other';
   }
 }

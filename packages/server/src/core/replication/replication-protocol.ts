@@ -245,13 +245,6 @@ export interface ReplicaEffects {
   readonly wakeAtMs?: number;
 }
 
-/**
- * When an input needs a step: in this turn, when the WAL can take the next write, or only when something else needs
- * one.
- * @internal
- */
-export type Urgency = 'now' | 'next-write' | 'next-step';
-
 /** @internal */
 export interface LogPosition {
   /** The leader's decided index. */

@@ -8,7 +8,7 @@
  *    follow each other quickly. A node that has lately had no request is _idle_, and does not rest.
  * 3. Postponed replicas queue, and the first one always applies its entries when the rest ends.
  * 4. A replica with more than a few entries postpones nothing, so that followers keep up with their leaders.
- *    That includes a follower's full batch of deferred entries (deferral.ts).
+ *    That includes a follower's full batch of deferred entries (batched-apply.ts).
  *
  * State: the work of this turn, the cost of recent work, the time of the last request, whether the node rests, the
  * queue, and the replicas that have left the queue and not applied yet.

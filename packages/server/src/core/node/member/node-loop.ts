@@ -28,16 +28,12 @@ class CommitBatch {
   readonly receipts = new Map<GroupReplica, unknown>();
   readonly messages: { readonly replica: GroupReplica; readonly outgoing: Outgoing }[] = [];
   readonly callbacks: (() => void)[] = [];
-  /** The groups that have more to write once this is on disk. */
-  readonly waiting = new Set<GroupId>();
   /** When the batch got its first write; once it is being committed, when the commit started. */
   sinceMs = 0;
   /** The size of its log entries. */
   bytes = 0;
   /** Whether it is committed even without writes, to time the disk. */
   isProbe = false;
-  /** Whether a turn follows it even if no group has anything to do. */
-  needsTurn = false;
 
   get isEmpty(): boolean {
     return this.writes.length === 0 && !this.isProbe;
@@ -113,22 +109,6 @@ export class NodeLoop {
   wake(group: GroupId): void {
     this.#awake.add(group);
     this.schedule();
-  }
-
-  /**
-   * Like `wake`, for a step that only leads to a WAL write. The write cannot start before the commit in flight ends, so
-   * inputs accumulate until then.
-   *
-   * @internal
-   */
-  wakeToWrite(group: GroupId): void {
-    if (this.#committing === undefined) this.wake(group);
-    else this.#committing.waiting.add(group);
-  }
-
-  /** Schedules a turn for the end of the commit in flight, if there is one. @internal */
-  scheduleAfterCommit(): void {
-    if (this.#committing !== undefined) this.#committing.needsTurn = true;
   }
 
   /** Whether a reader or a watch at the peer awaits this node's decisions. @internal */
@@ -330,12 +310,10 @@ export class NodeLoop {
     for (const { replica, outgoing } of batch.messages) if (isOpen(replica)) this.#sendOf(replica, outgoing);
     for (const [replica, receipt] of batch.receipts) if (isOpen(replica)) replica.input({ type: 'persisted', receipt });
     this.#hurryAll('commit');
-    for (const group of batch.waiting) this.wake(group);
     for (const replica of batch.receipts.keys())
       if (replica.isApplyDue && isOpen(replica)) this.#dueToApply.push(replica);
     for (const callback of batch.callbacks) callback();
-    // A leader whose followers have not answered yet has nothing to do.
-    if (batch.needsTurn || batch.callbacks.length > 0 || !this.#next.isEmpty) this.schedule();
+    this.schedule();
   }
 
   #secondsSince(ms: number): number {

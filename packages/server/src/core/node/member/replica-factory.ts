@@ -75,7 +75,6 @@ export class ReplicaFactory {
     const context = { ...identity, clock, settings, metrics, logStorage, stateStorage, createMachine };
     const host: ReplicaHost = {
       wake: (id) => loop.wake(id),
-      wakeToWrite: (id) => loop.wakeToWrite(id),
       onEvent: (id, event) => events.onEvent(id, event),
       onChange: () => liveness.onReplicaChanged(),
     };

@@ -31,7 +31,7 @@ export interface MemoryGuardHost {
   readonly disk: { readonly isFull: boolean };
   readonly replicas: { readonly size: number };
   readonly flusher: { readonly unwrittenBytes: number; hurry(): void };
-  readonly loop: { readonly uncommittedBytes: number; scheduleAfterCommit(): void; wake(group: GroupId): void };
+  readonly loop: { readonly uncommittedBytes: number; wake(group: GroupId): void };
   layout(): Layout;
 }
 
@@ -110,8 +110,6 @@ export class MemoryGuard {
   endTurn(): void {
     if (this.#toApply.size + this.#waiting.size === 0) return;
     const isBehind = this.#exceeds(1);
-    // The end of a commit frees memory.
-    if (isBehind) this.#host.loop.scheduleAfterCommit();
     if (isBehind && !this.#host.disk.isFull) return;
     for (const group of this.#toApply) this.#granted.add(group);
     this.#wakeAll(this.#toApply);

@@ -4,8 +4,8 @@
  *
  * 1. Idle: a round without effects is a fixed point, so the same answers would have none again. Reads, such as
  *    those that prove a watch fresh, leave that fixed point only until they are confirmed.
- * 2. Busy: a replica that has decided entries since the last round has nothing to repair, if its members vote as
- *    before.
+ * 2. Busy: a replica that has decided several entries since the last round has nothing to repair, if its members vote
+ *    as before. One is not enough: the last decision of a burst comes a round late, and the follower must then apply.
  *
  * State: the last round that was stepped, until something disturbs the group. Invariants: a replica skips for at most
  * `idleMsMax` after a step, so that its `LogClock` can tell an idle node from a paused one; a busy one for
@@ -85,15 +85,15 @@ export class RedundantRounds {
     return nowMs < this.#idleUntilMs && !this.#isInterrupted;
   }
 
-  /** Returns false if the round needs a step. `hasInputs`: deferred inputs wait for one. */
-  trySkip({ answers, stalled, unwanted }: Round, hasInputs: boolean, nowMs: number): boolean {
+  /** Returns false if the round needs a step. */
+  trySkip({ answers, stalled, unwanted }: Round, nowMs: number): boolean {
     const last = this.#last;
     if (last?.stalled !== stalled || last.unwanted !== unwanted || last.answers.size !== answers.size) return false;
-    if (this.isIdleAt(nowMs)) return !hasInputs && hasSameAnswers(last, answers);
+    if (this.isIdleAt(nowMs)) return hasSameAnswers(last, answers);
     const decidedIndex = this.#host.decidedIndex();
     const isRecent = nowMs - this.#stepMs < this.#idleMsMax;
-    if (!isRecent || decidedIndex === this.#decidedIndex || this.#busyRoundsLeft === 0 || !this.#host.isSteady())
-      return false;
+    const isBusy = decidedIndex > this.#decidedIndex + 1;
+    if (!isRecent || !isBusy || this.#busyRoundsLeft === 0 || !this.#host.isSteady()) return false;
     for (const [from, body] of answers)
       if (!last.answers.has(from) || !this.#host.hasSameVote(from, body)) return false;
     this.#decidedIndex = decidedIndex;

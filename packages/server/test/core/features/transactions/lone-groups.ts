@@ -82,7 +82,7 @@ export class LoneGroups {
     this.layout = { ...layoutOf(partitions, [1]), clusterVersion: 8 };
     const groups = Array.from({ length: partitions }, (_, place) => place + 1);
     const wake = (group: GroupId): void => void this.#awake.add(group);
-    const host = { wake, wakeToWrite: wake, onEvent: () => undefined };
+    const host = { wake, onEvent: () => undefined };
     const seat = { members: [1], clock: this.#clock, hostedGroups: () => hostedGroups };
     for (const group of groups) this.replicas.set(group, new GroupReplica(sequencePaxos, seatOf(group, seat), host));
     while (groups.some((group) => !this.replica(group).serves)) this.rounds(1);

@@ -300,13 +300,12 @@ it('a completed commit and a simultaneous wake-up are handled in one turn', () =
   expect(rig.flushes).toBe(2);
 });
 
-it.each([false, true])('a commit that leaves nothing to do is followed by a turn only on request (%s)', (isAsked) => {
+it('a turn follows a commit even if no group has input, because the commit has freed memory', () => {
   const rig = new Rig();
   rig.turn(1, { persist: persist(1, 1, 0) });
   vi.spyOn(rig.groups.get(1)?.replica as GroupReplica, 'input').mockReturnValue();
-  if (isAsked) rig.loop.scheduleAfterCommit();
   rig.finishCommit();
-  expect(rig.flushes).toBe(isAsked ? 2 : 1);
+  expect(rig.flushes).toBe(2);
 });
 
 it('a heartbeat leaves at once, ahead of the messages of its turn', () => {
@@ -330,23 +329,6 @@ it('a turn that has spent its time leaves the remaining groups to the next one, 
   rig.turn(2, { send: [to(2, 'b')] });
   expect(rig.sent).toEqual(['2: 1.a', '2: 2.b 1.c']);
   expect(rig.metrics.value('turns_cut_total')).toBe(1);
-});
-
-it('steps a group that only has something to write once the commit in flight has ended', () => {
-  const rig = new Rig();
-  const steps = (): number => rig.groups.get(2)?.script.steps.length ?? 0;
-  const before = steps();
-  rig.turn(1, { persist: persist(1, 1, 0) });
-  for (let input = 0; input < 3; input += 1) {
-    rig.loop.wakeToWrite(2);
-    rig.clock.settle();
-  }
-  expect(steps()).toBe(before);
-  rig.finishCommit();
-  expect(steps()).toBe(before + 1);
-  rig.loop.wakeToWrite(2);
-  rig.clock.settle();
-  expect(steps()).toBe(before + 2);
 });
 
 describe('a decide message', () => {

@@ -25,7 +25,7 @@ function rig() {
     replicas: { size: 4 },
     layout: () => ({ groups: { length: 13 } }),
     flusher: { unwrittenBytes: 0, hurry: vi.fn() },
-    loop: { uncommittedBytes: 0, scheduleAfterCommit: vi.fn(), wake: vi.fn() },
+    loop: { uncommittedBytes: 0, wake: vi.fn() },
   };
   const guard = new MemoryGuard(host);
   const admits = (command: Command, { group = 1, keptReplyBytes = 0, leaseBytes = 0 } = {}): boolean => {

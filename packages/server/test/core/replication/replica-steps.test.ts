@@ -20,7 +20,6 @@ class Member {
     const seat = seatOf(1, { self, members: MEMBERS, isObserved: () => this.isObserved });
     this.replica = new GroupReplica(sequencePaxos, seat, {
       wake: () => (this.isAwake = true),
-      wakeToWrite: () => (this.isAwake = true),
       onEvent: () => undefined,
     });
   }
@@ -96,9 +95,9 @@ beforeEach(() => {
   takeSteps();
 });
 
-it('decides a write in two steps of the leader and one of each follower', () => {
+it('decides a write in two steps of the leader and three of each follower', () => {
   expect(write()).toMatchObject({ type: 'session' });
-  expect(takeSteps()).toEqual([2, 1, 1]);
+  expect(takeSteps()).toEqual([2, 3, 3]);
 });
 
 it('marks only the decide message of a write as able to wait for the next frame', () => {
@@ -160,7 +159,8 @@ it('gathers the reads that arrive during a confirmation, and serves them with on
   const replies: GroupReply[] = [];
   startUnconfirmedRead(replies);
   for (let reads = 0; reads < 5; reads += 1) startRead(replies);
-  expect(at(1).isAwake).toBe(false);
+  settle();
+  expect(replies).toEqual([]);
   rounds(1);
   expect(replies.map(({ type }) => type)).toEqual(Array(6).fill('value'));
 });
@@ -170,9 +170,12 @@ it('asks the other follower within a bounded number of reads if the preferred on
   startRead(replies);
   settle();
   startUnconfirmedRead(replies);
-  for (let reads = 0; reads < 17; reads += 1) startRead(replies);
-  settle();
-  expect(replies).toHaveLength(19);
+  const answered = Array.from({ length: 9 }, () => {
+    startRead(replies);
+    settle();
+    return replies.length;
+  });
+  expect(answered).toEqual([...Array(8).fill(1), 11]);
 });
 
 it('refuses gathered reads when the leader loses its quorum', () => {
