@@ -4,6 +4,7 @@ import type { Client } from '../packages/client/src/index.ts';
 import { indexesOf } from '../packages/client/src/records/indexes/bucket-indexes.ts';
 import { KeySource } from '../packages/client/src/records/indexes/key-source.ts';
 import { readMarks, unregister } from '../packages/client/src/records/indexes/registration.ts';
+import { Partition } from '../packages/client/src/partitions/partition.ts';
 
 const WAIT = { timeout: 20_000, interval: 5 };
 
@@ -16,7 +17,7 @@ export async function registrationOf(client: Client, bucket: object): Promise<{ 
   const source = await KeySource.open(client.context(), {});
   const [states, marked] = [new Set<string>(), new Set<string>()];
   for (const index of indexesOf(bucket).all)
-    for (const { group } of await client.context().dataGroups({})) {
+    for (const { group } of Partition.all(source.layout)) {
       const { state, marks } = await readMarks(source, index, group, 0);
       states.add(state === undefined ? 'absent' : state.isVerified ? 'verified' : 'registered');
       for (const { record } of marks) marked.add(index.format.shortKey(Buffer.from(record).toString()));

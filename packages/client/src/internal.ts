@@ -38,6 +38,7 @@ export {
 } from './client/internal-calls.ts';
 export type { RecordRead, TransactionParts } from './gateway/transaction-parts.ts';
 export { transactionPartsOf } from './gateway/transaction-parts.ts';
+export { Partition } from './partitions/partition.ts';
 export type { Reservation } from './core/procedures/reservation.ts';
 export { isSnapshot } from './core/procedures/snapshot-read.ts';
 export { hasLog } from './core/data-path/admission.ts';

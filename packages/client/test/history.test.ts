@@ -1,23 +1,30 @@
-import type { PastChange } from '@kvorum/common/internal';
+import type { HistoryAnswer } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { HistoryChange, HistoryOptions } from '../src/index.ts';
-import { GroupHistory } from '../src/history/read-history.ts';
+import { Partition } from '../src/partitions/partition.ts';
 import { collect, refusal, sharedCluster } from './shared-cluster.ts';
 
 const { client } = await sharedCluster();
 const shown = async (options: HistoryOptions): Promise<string[]> =>
   (await collect(client.history(options))).map(({ type, keyText, text }) => `${type} ${keyText} ${text ?? '-'}`);
 
+/** Changes the partitions' pages of the history until the test ends. */
+function editPages(edit: (page: HistoryAnswer) => object): void {
+  const { submit } = Partition.prototype;
+  const spy = vi.spyOn(Partition.prototype, 'submit').mockImplementation(async function (this: Partition, ...args) {
+    const reply = await submit.apply(this, args);
+    return reply.type === 'history' ? { ...reply, ...edit(reply) } : reply;
+  });
+  onTestFinished(() => spy.mockRestore());
+}
+
 describe('history', () => {
   it.each([undefined, { wasAbsent: false, expiry: undefined, previousExpiry: undefined, home: 0, decidedAt: 0 }])(
     'does not call the previous value of a change from before cluster version 4 missing: %j',
     async (details) => {
       await client.put('upgraded', 'v');
-      const take = vi.spyOn(GroupHistory.prototype, 'take').mockImplementation(function (this: GroupHistory) {
-        return { ...(this.newest as PastChange), previous: undefined, details };
-      });
-      onTestFinished(() => take.mockRestore());
+      editPages(({ changes }) => ({ changes: changes.map((change) => ({ ...change, previous: undefined, details })) }));
       expect(await collect(client.history({ key: 'upgraded', limit: 1 }))).toMatchObject([
         { isPreviousMissing: false },
       ]);
@@ -103,12 +110,7 @@ describe('revert', () => {
   });
 
   it('keeps the present TTL, and says so, where the history reports no deadline', async () => {
-    const { fill } = GroupHistory.prototype;
-    const older = vi.spyOn(GroupHistory.prototype, 'fill').mockImplementation(async function (this: GroupHistory) {
-      await fill.call(this);
-      this.logMs = undefined;
-    });
-    onTestFinished(() => older.mockRestore());
+    editPages(() => ({ logMs: undefined }));
     const { version } = await client.put('older', 'good', { ttlMs: 900_000 });
     await client.put('older', 'bad', { ttlMs: 300_000 });
     const kept = await client.revert('older', version);

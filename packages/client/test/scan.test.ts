@@ -4,6 +4,7 @@ import type { Page, ScanQuery } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, keysWith } from '@kvorum/common';
 import type { AskForPage } from '../src/keys/reads/scan.ts';
 import { countGroups, scanGroups } from '../src/keys/reads/scan.ts';
+import { Partition } from '../src/partitions/partition.ts';
 
 const served = { node: 1, ballot: 1, revision: 1, group: 1, level: 'linearizable', ageMs: 0 } as const;
 
@@ -35,12 +36,12 @@ class Groups {
   };
 }
 
-const addresses = [0, 1, 2].map((group) => ({ group, splits: 0 }));
+const partitions = [0, 1, 2].map((group) => Partition.of({}, group));
 const all = { range: keysWith(new Uint8Array()), reverse: false, limit: Infinity };
 
 async function keysOf(groups: Groups, wanted: Partial<typeof all> = {}): Promise<string> {
   const keys: string[] = [];
-  for await (const { key } of scanGroups(addresses, groups.ask, { ...all, ...wanted }, 'keys'))
+  for await (const { key } of scanGroups(partitions, groups.ask, { ...all, ...wanted }, 'keys'))
     keys.push(decodeUtf8(key));
   return keys.join('');
 }
@@ -62,7 +63,7 @@ describe('a scan of several groups', () => {
   });
 
   it('counts the keys of a range across all groups', async () => {
-    expect(await countGroups(addresses, groups().ask, all)).toBe(11);
-    expect(await countGroups(addresses, groups().ask, { ...all, range: keysWith(encodeUtf8('c')) })).toBe(1);
+    expect(await countGroups(partitions, groups().ask, all)).toBe(11);
+    expect(await countGroups(partitions, groups().ask, { ...all, range: keysWith(encodeUtf8('c')) })).toBe(1);
   });
 });

@@ -10,7 +10,7 @@ import { b, createMachine, layoutOf, put, remove, text } from '@kvorum/test-supp
 import { runsOf } from '@kvorum/test-support/sample';
 import { abandonIn } from '../../client/src/backup/abandon-restore.ts';
 import { encodeBlock } from '../../client/src/backup/backup-file.ts';
-import type { Execute } from '../../client/src/calls/boundary/command-scope.ts';
+import type { Execute } from '../../client/src/partitions/command-scope.ts';
 import { openBackup } from '../../client/src/backup/open-backup.ts';
 import { restoreInto } from '../../client/src/backup/restore.ts';
 import type { EntryHeader } from '../../server/src/core/state/batch.ts';

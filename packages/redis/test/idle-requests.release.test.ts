@@ -1,9 +1,11 @@
 /** The background work of gateways whose nodes host only some partitions, in virtual time. */
-import { transactionPartsOf } from '@kvorum/client/internal';
+import { Partition, transactionPartsOf } from '@kvorum/client/internal';
+import type { GroupId, KeyRange } from '@kvorum/common';
 import { groupOfKey, keysWith, mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { sampleOf } from '@kvorum/test-support/sample';
+import type { Client } from '@kvorum/client';
 import { DiskGuard } from '../../server/src/core/replication/admission/disk-guard.ts';
 import type { ClusterShape } from './support/simulated-gateways.ts';
 import { SimulatedGateways } from './support/simulated-gateways.ts';
@@ -28,10 +30,8 @@ function start(shape: ClusterShape) {
     pass,
     redis: cluster.redisAt(ports[0]!),
     hostsOf: (name: string) => layout.groups[groupOf(name)]!.members.map((id) => world.processOf(id)!),
-    pagesBeside: (name: string) =>
-      time.until(transactionPartsOf(client).countIn({ group: groupOf(name), splits: 0 }, PAGES)),
-    ownersBeside: (name: string) =>
-      time.until(transactionPartsOf(client).countIn({ group: groupOf(name), splits: 0 }, OWNER_RECORDS)),
+    pagesBeside: (name: string) => time.until(countIn(client, groupOf(name), PAGES)),
+    ownersBeside: (name: string) => time.until(countIn(client, groupOf(name), OWNER_RECORDS)),
     /** Lets the slowest poll notice the last write, and then counts for one period of it. */
     idleRate: async () => {
       await pass(70);
@@ -46,6 +46,13 @@ const SHAPES = [
   { nodes: 3, spares: 1, ports: [3] },
   { nodes: 9, partitions: 48 },
 ];
+
+async function countIn(client: Client, group: GroupId, range: KeyRange): Promise<number> {
+  let keys = 0;
+  for await (const { count } of transactionPartsOf(client).countWithTtlsIn(Partition.of({}, group), range))
+    keys += count;
+  return keys;
+}
 
 it.each(sampleOf(SHAPES, SHAPES.length))(
   '%j sends few requests while clients block, and retains and then frees a list deleted on other nodes',

@@ -8,11 +8,10 @@
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { KvorumError, NO_KEY } from '@kvorum/common';
 import { dataGroups, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
-import type { Execute } from '../calls/boundary/command-scope.ts';
+import type { Execute } from '../partitions/command-scope.ts';
 import { unexpected } from '../calls/boundary/results.ts';
 import { badRequest } from '../calls/options/arguments.ts';
 import { FIRST_GROUP, RestoreMarkers } from '../cluster/restore-markers.ts';
-import { GroupSplitError } from '../core/routing/addresses.ts';
 import type { RestoreTarget } from './restore.ts';
 
 export interface AbandonTarget extends Pick<RestoreTarget, 'layout' | 'execute' | 'fence'> {
@@ -42,7 +41,7 @@ export async function abandonIn(target: AbandonTarget): Promise<void> {
     await target.undoSettings();
     await markers.discard(revoked);
   } catch (error) {
-    if (!(error instanceof KvorumError) || error instanceof GroupSplitError) throw error;
+    if (!(error instanceof KvorumError)) throw error;
     const cause = error.code === 'cancelled' ? error.cause : error;
     throw new KvorumError(error.code, `${error.message}; abandon the restore again`, { cause, outcome: 'unknown' });
   }

@@ -2,12 +2,10 @@
 import { KvorumError, NO_KEY } from '@kvorum/common';
 import type { RecordBackupCommand } from '@kvorum/common/internal';
 import { BACKUP_RECORD_GROUP } from '@kvorum/common/internal';
-import { resultIn, unexpected } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
 import { layoutWithLog } from '../calls/current-layout.ts';
 import { badRequest } from '../calls/options/arguments.ts';
-import { addressOf } from '../core/routing/addresses.ts';
-import { repeatAfterSplit } from '../calls/across-splits.ts';
+import { inPartition } from '../partitions/walk.ts';
 
 export interface BackupRecordUpdate {
   /** How long ago, by a monotonic clock, a backup began that is now stored. It must be a snapshot of all keys. */
@@ -39,11 +37,7 @@ export async function updateBackupRecord(
     const layout = await layoutWithLog(context, 'the backup record', options);
     if (clusterId !== undefined && clusterId !== layout.clusterId)
       return badRequest(`the backup is of cluster ${clusterId}, but the servers belong to ${layout.clusterId}`);
-    const { reply } = await repeatAfterSplit(() =>
-      context.submit(command, options, undefined, addressOf(context.core.layout ?? layout, BACKUP_RECORD_GROUP)),
-    );
-    const result = resultIn(reply);
-    if (result.type !== 'written') throw unexpected(result);
+    await inPartition(context, BACKUP_RECORD_GROUP, options, (home) => home.ask(context, command, 'written', options));
     return undefined;
   } catch (error) {
     if (error instanceof KvorumError) return error;

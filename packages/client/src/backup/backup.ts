@@ -33,7 +33,9 @@ import { listMarkedIndexes, readMarks } from './saved-marks.ts';
 import { beginSettingsSection } from './settings-section.ts';
 import { countUserKeys } from './key-counts.ts';
 import type { WaitNotices } from './wait-notices.ts';
-import { addressesOf, addressOf, GroupSplitError, heirsAfter } from '../core/routing/addresses.ts';
+import { FIRST_GROUP } from '../cluster/restore-markers.ts';
+import { Partition } from '../partitions/partition.ts';
+import { resumeAfterSplit, walk } from '../partitions/walk.ts';
 
 /** Options of `backup`, `restore` and `verify`. */
 export interface BackupOptions {
@@ -154,7 +156,7 @@ export async function* backupOf(
   yield encodeBlock({ type: 'begin', clusterId: layout.clusterId, madeMs: clock.wallMs() });
   const settingsSection = beginSettingsSection(settings.readClusterSettings);
   const pages = new MissingPages();
-  const { obstacle, ...totals } = yield* keySections(core, layout, settings, pages);
+  const { obstacle, ...totals } = yield* resumeAfterSplit(() => keySections(core, settings, pages));
   // In a per-partition backup, a renamed collection's link and pages can be of different moments.
   const checkLinks = () => pages.areVoidInCluster(settings.readValue);
   const isWhole = obstacle === undefined || (await retryAsync(retries(settings), checkLinks, settings.signal));
@@ -172,13 +174,16 @@ export async function* backupOf(
   return { userKeys: totals.userKeys, isDuringRestore: hasSeenRestore, warning: settingsWarning };
 }
 
-/** Saves a cluster snapshot, or else the exports of the groups. `obstacle` is set if they are of different instants. */
+/**
+ * Saves a cluster snapshot, or else the exports of the groups. `obstacle` is set if they are of different instants. It
+ * may start again before its first export, because a mark that is saved twice does no harm.
+ */
 async function* keySections(
   core: ClientCore,
-  layout: Layout,
   settings: SectionSettings,
   pages: MissingPages,
 ): Blocks<Totals & { readonly obstacle?: KvorumError | undefined }> {
+  const layout = core.layout as Layout;
   let obstacle: KvorumError | undefined;
   try {
     if (usesSnapshot(layout)) return { groups: 1, ...(yield* snapshotSection(core, settings)) };
@@ -190,14 +195,13 @@ async function* keySections(
     } else if (settings.needsSnapshot ?? error.code !== 'unsupported') throw noSnapshot(error);
     else obstacle = error;
   }
-  yield* marksBeforeExports(core, settings);
-  try {
-    return { ...(yield* groupSections(core, obstacle !== undefined, settings, pages)), obstacle };
-  } catch (error) {
-    if (!(error instanceof GroupSplitError)) throw error;
-    // The only group has split, so one instant needs a snapshot again.
-    return yield* keySections(core, core.layout as Layout, settings, pages);
+  // Without an obstacle, the backup must be of one instant. If the only group is split, that needs a snapshot again.
+  if (obstacle === undefined) {
+    yield* marksBeforeExports(core, layout, settings);
+    return { groups: 1, ...(yield* groupSection(core, Partition.of(layout, FIRST_GROUP), settings, pages)) };
   }
+  yield* resumeAfterSplit(() => marksBeforeExports(core, core.layout as Layout, settings));
+  return { ...(yield* groupSections(core, settings, pages)), obstacle };
 }
 
 /** The export of a single data group is consistent too, whatever its protocol, but it cannot be resumed. */
@@ -234,61 +238,45 @@ function snapshotSection(core: ClientCore, settings: SectionSettings): Blocks<Co
 }
 
 /** A record that is older than the backup and has no mark yet has its entries in every later export. */
-async function* marksBeforeExports(core: ClientCore, settings: Settings): Blocks<void> {
+async function* marksBeforeExports(core: ClientCore, layout: Layout, settings: Settings): Blocks<void> {
   const { signal, timeoutMs } = settings;
-  const layout = core.layout as Layout;
   const ask: AskGroup = async (group, query) => {
-    const attempt = () =>
-      toPromise(submitting(core, query, { address: addressOf(layout, group) }), signal, undefined, timeoutMs);
+    const { address } = Partition.of(layout, group);
+    const attempt = () => toPromise(submitting(core, query, { address }), signal, undefined, timeoutMs);
     return (await retryAsync(retries(settings), attempt, signal)).reply;
   };
-  try {
-    for await (const block of readMarks(await listMarkedIndexes(layout, ask), ask)) yield encodeBlock(block);
-  } catch (error) {
-    if (!(error instanceof GroupSplitError)) throw error;
-    // A mark that is saved twice does no harm.
-    yield* marksBeforeExports(core, settings);
-  }
+  for await (const block of readMarks(await listMarkedIndexes(layout, ask), ask)) yield encodeBlock(block);
 }
 
-/**
- * Adds the saved entries to `pages`. Without `mayBeSeveral`, the backup must be of one instant, so this throws a
- * `GroupSplitError` if its only group is split before the export begins.
- */
-async function* groupSections(
+async function* groupSections(core: ClientCore, settings: SectionSettings, pages: MissingPages): Blocks<Totals> {
+  const totals = { groups: 0, keys: 0, userKeys: 0 };
+  const onProgress = (ofGroup: number): void => settings.onProgress(totals.keys + ofGroup);
+  yield* walk(Partition.all(core.layout as Layout), async function* (partition) {
+    const { keys, userKeys } = yield* groupSection(core, partition, { ...settings, onProgress }, pages);
+    totals.groups += 1;
+    totals.keys += keys;
+    totals.userKeys += userKeys;
+  });
+  return totals;
+}
+
+/** Adds the saved entries to `pages`. */
+function groupSection(
   core: ClientCore,
-  mayBeSeveral: boolean,
+  partition: Partition,
   settings: SectionSettings,
   pages: MissingPages,
-): Blocks<Totals> {
-  const layout = core.layout as Layout;
-  const queue = addressesOf(layout);
-  if (!mayBeSeveral && queue.length > 1) throw new GroupSplitError(layout);
-  let groups = 0;
-  let keys = 0;
-  let userKeys = 0;
-  const onProgress = (ofGroup: number): void => settings.onProgress(keys + ofGroup);
-  for (const address of queue) {
-    const read = async function* (): AsyncGenerator<Part, void, undefined> {
-      const ofAttempt = new MissingPages();
-      for await (const part of exportGroup(core, address, settings)) {
-        if (part.type === 'entries')
-          for (const { key, value } of part.entries.filter(isWorthSaving)) ofAttempt.add(key, value);
-        yield part;
-      }
-      pages.addAll(ofAttempt);
-    };
-    try {
-      const counts = yield* section(address.group, read, retries(settings), { ...settings, onProgress });
-      groups += 1;
-      keys += counts.keys;
-      userKeys += counts.userKeys;
-    } catch (error) {
-      if (!mayBeSeveral) throw error;
-      queue.push(...heirsAfter(error, address));
+): Blocks<Counts> {
+  const read = async function* (): AsyncGenerator<Part, void, undefined> {
+    const ofAttempt = new MissingPages();
+    for await (const part of exportGroup(core, partition, settings)) {
+      if (part.type === 'entries')
+        for (const { key, value } of part.entries.filter(isWorthSaving)) ofAttempt.add(key, value);
+      yield part;
     }
-  }
-  return { groups, keys, userKeys };
+    pages.addAll(ofAttempt);
+  };
+  return section(partition.group, read, retries(settings), settings);
 }
 
 /** Starts a new section for each attempt. Returns the counts of the complete one. */

@@ -4,8 +4,7 @@
  */
 import type { Clock, NodeId, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import type { GroupAddress } from '@kvorum/common/internal';
-import { hasPhrase, splitsOf } from '@kvorum/common/internal';
+import { hasPhrase } from '@kvorum/common/internal';
 import type { ClientCore, ClientTimings } from '../core/index.ts';
 import type { RetryPolicy } from '../core/steps/retry.ts';
 import { errorOf } from '../core/procedures/snapshot-attachment.ts';
@@ -13,7 +12,8 @@ import { setStallDeadline } from '../core/steps/steps.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
 import { cancelled, onAbort } from '../calls/boundary/bridge.ts';
 import { timeSlice } from '../calls/boundary/time-slices.ts';
-import { GroupSplitError } from '../core/routing/addresses.ts';
+import type { Partition } from '../partitions/partition.ts';
+import { splitBehind } from '../partitions/partition.ts';
 
 export interface ExportSettings {
   readonly clock: Pick<Clock, 'setTimer' | 'monotonicMs'>;
@@ -32,7 +32,7 @@ export function exportRetries({ timings }: ExportSettings): RetryPolicy {
   const { backupPauseMsMin: pauseMsMin, backupPauseMsMax: pauseMsMax, backupAttemptsMax } = timings;
   const mayRetry: RetryPolicy['mayRetry'] = (error, attempt) =>
     error.retryable &&
-    !(error instanceof GroupSplitError) &&
+    splitBehind(error) === undefined &&
     !hasPhrase(error.message, 'unfinished-restore') &&
     attempt < backupAttemptsMax;
   return { pauseMsMin, pauseMsMax, mayRetry };
@@ -40,16 +40,15 @@ export function exportRetries({ timings }: ExportSettings): RetryPolicy {
 
 /**
  * Yields the group's entries in key order, from `member` or else from any member. Throws a retryable error if that
- * member is lost, and a `GroupSplitError` if the address is outdated. An export that has begun outlasts a split.
+ * member is lost, and fails if the partition is outdated. An export that has begun outlasts a split.
  */
 export async function* exportGroup(
   core: ClientCore,
-  address: GroupAddress,
+  partition: Partition,
   { timeoutMs, signal, timings, clock }: ExportSettings,
   member?: NodeId,
 ): AsyncGenerator<Part, void, undefined> {
-  const { layout } = core;
-  if (layout !== undefined && splitsOf(layout) > address.splits) throw new GroupSplitError(layout);
+  partition.checkCurrentIn(core.layout);
   const came: { readonly part: Part | KvorumError; readonly bytes: number }[] = [];
   let wake = (): void => undefined;
   const add = (part: Part | KvorumError, bytes = 0): void => {
@@ -58,7 +57,7 @@ export async function* exportGroup(
   };
   let keys = 0;
   const stream = core.export(
-    address,
+    partition.address,
     timings.backupCreditBytes,
     (body, bytes) => {
       if (body.type !== 'page') return;
@@ -78,7 +77,7 @@ export async function* exportGroup(
       if (came.length === 0) {
         const advancedMs = () => stream.advancedMs?.();
         const cancelTimer = setStallDeadline(clock, timeoutMs, advancedMs, () =>
-          add(new KvorumError('unavailable', `group ${address.group}: no data received for ${timeoutMs} ms`)),
+          add(new KvorumError('unavailable', `group ${partition.group}: no data received for ${timeoutMs} ms`)),
         );
         await new Promise<void>((resolve) => (wake = resolve));
         cancelTimer();

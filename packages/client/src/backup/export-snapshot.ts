@@ -21,7 +21,7 @@ import type { BackupEntry } from './backup-file.ts';
 import type { ExportSettings, Part } from './export-group.ts';
 import type { AskGroup } from './saved-marks.ts';
 import { listMarkedIndexes, readMarks } from './saved-marks.ts';
-import { addressOf } from '../core/routing/addresses.ts';
+import { Partition } from '../partitions/partition.ts';
 
 const CONCURRENT_GROUPS_MAX = 4;
 const VISIBLE_KEYS: KeyRange = { start: NO_KEY, end: undefined };
@@ -32,7 +32,7 @@ export async function* exportSnapshot(
   backup: NonNullable<SnapshotOptions['backup']>,
 ): AsyncGenerator<Part | MarksBlock, void, undefined> {
   // This read only finds the preferred coordinator. If it fails, opening the snapshot gives the better reason.
-  const address = addressOf(core.layout as Layout, COORDINATING_GROUP);
+  const { address } = Partition.of(core.layout as Layout, COORDINATING_GROUP);
   const findLeader = submitting(core, ANY_PAGE, { address, hasOwnTimeout: true });
   await toPromise(findLeader, signal, undefined, Math.min(timeoutMs, timings.attemptTimeoutMs)).catch(() => undefined);
   const steps = openSnapshot(core, { isResumable: true, waitsBehindOwnPages: true, backup });

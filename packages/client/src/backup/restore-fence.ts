@@ -5,7 +5,7 @@
 import type { GroupId, Version } from '@kvorum/common';
 import { KvorumError, NO_KEY } from '@kvorum/common';
 import type { BackupFacts } from './check-backup.ts';
-import type { Execute } from '../calls/boundary/command-scope.ts';
+import type { Execute } from '../partitions/command-scope.ts';
 
 /**
  * A restore's first revision rises by this much per millisecond. No group advances that fast, so a later restore of the

@@ -15,14 +15,13 @@ import type { BackupEntry } from './backup-file.ts';
 import { isAmong } from './missing-pages.ts';
 import type { VerifiedBackup } from './open-backup.ts';
 import { savedBlocksOf } from './open-backup.ts';
-import type { Execute } from '../calls/boundary/command-scope.ts';
+import type { Execute } from '../partitions/command-scope.ts';
 import type { MarkedGroups } from '../cluster/restore-markers.ts';
 import { FIRST_GROUP, OVERTAKEN, RestoreMarkers } from '../cluster/restore-markers.ts';
 import type { RestoredTtls } from './restored-ttls.ts';
 import { hasExpired, ttlAfter, UNCHANGED_TTLS } from './restored-ttls.ts';
 import { restoreMarks } from './saved-marks.ts';
 import { countUserKeys } from './key-counts.ts';
-import { GroupSplitError } from '../core/routing/addresses.ts';
 
 export interface RestoreTarget {
   readonly layout: Layout;
@@ -45,7 +44,7 @@ export interface RestoreTarget {
 const START_OVER = 'empty the cluster with "kvorum client restore --abandon"';
 
 /**
- * Returns the number of keys that it has left out as expired. After a `GroupSplitError`, a rerun under the new layout
+ * Returns the number of keys that it has left out as expired. If a split fails it, a rerun under the new layout
  * completes the restore, because each heir has its parent's marker.
  */
 export async function restoreInto(
@@ -95,7 +94,7 @@ export async function restoreInto(
     remedy = '"status" shows whether a restore is unfinished';
     throw badRequest(obstacle);
   } catch (error) {
-    if (!(error instanceof KvorumError) || error instanceof GroupSplitError) throw error;
+    if (!(error instanceof KvorumError)) throw error;
     // A group refuses a write whose marker has been replaced like that of any other client.
     const problem = hasPhrase(error.message, 'unfinished-restore') ? OVERTAKEN : error.message;
     const message = `${problem}; ${done} of ${backup.keys} keys were processed: ${remedy}`;

@@ -10,10 +10,11 @@ import type { GroupId, Layout, TransactionOperation } from '@kvorum/common';
 import { groupOfKey } from '@kvorum/common';
 import type { IndexListQuery, IndexMarksAnswer, IndexMarksQuery } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
-import type { Execute } from '../calls/boundary/command-scope.ts';
+import type { Execute } from '../partitions/command-scope.ts';
 import type { MarksBlock, SavedMarks } from '../core/backup-blocks.ts';
 import type { ListedIndex } from '../records/indexes/list-indexes.ts';
 import { listIndexes } from '../records/indexes/list-indexes.ts';
+import { pagesFrom } from '../partitions/walk.ts';
 
 /** Sends the query to the group, and resolves with its answer. */
 export type AskGroup = (group: GroupId, query: IndexListQuery | IndexMarksQuery) => Promise<unknown>;
@@ -31,11 +32,10 @@ export async function* readMarks(
   ask: AskGroup,
 ): AsyncGenerator<MarksBlock, void, undefined> {
   for (const { group, marker } of indexes) {
-    for (let after: number | undefined = 0; after !== undefined;) {
-      const { marks, next } = (await ask(group, { type: 'index-marks', key: marker, after })) as IndexMarksAnswer;
+    const read = (after: number) =>
+      ask(group, { type: 'index-marks', key: marker, after }) as Promise<IndexMarksAnswer>;
+    for await (const { marks } of pagesFrom(0, read))
       if (marks.length > 0) yield { type: 'marks', marker, records: marks.map(({ record }) => record) };
-      after = next;
-    }
   }
 }
 

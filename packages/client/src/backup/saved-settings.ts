@@ -6,20 +6,20 @@
  */
 import type { ErrorCode, GroupId, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, KvorumError, mapKeyToBytes } from '@kvorum/common';
-import type { GroupAddress, HistoryPolicy, HistorySetCommand } from '@kvorum/common/internal';
+import type { HistoryPolicy } from '@kvorum/common/internal';
 import { dataGroups, DEFAULT_HISTORY_POLICY, KEYSPACE_EVENTS_KEY, READ_HISTORY_POLICY } from '@kvorum/common/internal';
 import { hasLog } from '../core/data-path/admission.ts';
 import type { SavedSettings } from '../core/backup-settings.ts';
 import { DEFAULT_SETTINGS, differingFields, eventFlagsIn, fieldText, HISTORY_FIELDS } from '../core/backup-settings.ts';
-import { resultIn, unexpected } from '../calls/boundary/results.ts';
+import { resultIn } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
 import { PageStore } from '../history/pages/page-store.ts';
 import type { CallOptions } from '../calls/key-value.ts';
 import type { RestoreOmission } from './omissions.ts';
 import { FIRST_GROUP } from '../cluster/restore-markers.ts';
 import type { RestoreNotes } from '../history/restore-notes.ts';
-import { addressOf } from '../core/routing/addresses.ts';
-import { repeatAfterSplit } from '../calls/across-splits.ts';
+import { Partition } from '../partitions/partition.ts';
+import { inPartition } from '../partitions/walk.ts';
 
 type Setting = keyof HistoryPolicy | 'keyspaceEvents';
 
@@ -64,8 +64,9 @@ export async function readClusterSettings(
   options: CallOptions,
 ): Promise<SavedSettings> {
   if (!hasLog(layout)) return DEFAULT_SETTINGS;
-  const readPolicy = () => changePolicy(context, addressOf(context.core.layout ?? layout, FIRST_GROUP), {}, options);
-  const history = await repeatAfterSplit(readPolicy);
+  const history = await inPartition(context, FIRST_GROUP, options, (first) =>
+    changePolicy(context, first, {}, options),
+  );
   const events = await readEvents(context, options);
   return { history, keyspaceEvents: eventFlagsIn(events?.value) };
 }
@@ -164,7 +165,7 @@ async function swapEvents({ context, options }: Target, expectedVersion: Version
 /** Rejects unless the sender is an admin. */
 function readPolicies({ context, layout, options }: Target): Promise<(readonly [GroupId, HistoryPolicy])[]> {
   const read = async (group: GroupId) =>
-    [group, await changePolicy(context, addressOf(layout, group), {}, options)] as const;
+    [group, await changePolicy(context, Partition.of(layout, group), {}, options)] as const;
   return Promise.all(dataGroups(layout).map(read));
 }
 
@@ -175,7 +176,7 @@ async function copyFields(
   fields: readonly (keyof HistoryPolicy)[],
 ): Promise<void> {
   const change = Object.fromEntries(fields.map((field) => [field, policy[field]]));
-  if (fields.length > 0) await changePolicy(context, addressOf(layout, group), change, options);
+  if (fields.length > 0) await changePolicy(context, Partition.of(layout, group), change, options);
 }
 
 function readEvents(context: ClientContext, options: CallOptions) {
@@ -183,20 +184,13 @@ function readEvents(context: ClientContext, options: CallOptions) {
 }
 
 /** Returns the group's policy after the change. */
-async function changePolicy(
+function changePolicy(
   context: ClientContext,
-  address: GroupAddress,
+  partition: Partition,
   change: Partial<HistoryPolicy>,
   options: CallOptions,
 ): Promise<HistoryPolicy> {
-  const command: HistorySetCommand = {
-    ...READ_HISTORY_POLICY,
-    ...change,
-    isDetailed: true,
-  };
-  const result = resultIn((await context.submit(command, options, undefined, address)).reply);
-  if (result.type !== 'history-policy') throw unexpected(result);
-  return result;
+  return partition.ask(context, { ...READ_HISTORY_POLICY, ...change, isDetailed: true }, 'history-policy', options);
 }
 
 function textOf({ history, keyspaceEvents }: SavedSettings, setting: Setting): string {

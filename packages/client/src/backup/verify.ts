@@ -3,15 +3,16 @@
  * are taken at different revisions, and a key's version tells which of them must contain it.
  */
 import type { GroupId, GroupLayout, NodeId, Version } from '@kvorum/common';
-import { KvorumError, nodeName } from '@kvorum/common';
-import type { GroupAddress } from '@kvorum/common/internal';
-import { splitsOf } from '@kvorum/common/internal';
+import { bytesToMapKey, KvorumError, nodeName } from '@kvorum/common';
 import type { ClientCore } from '../core/index.ts';
 import type { BackupEntry } from './backup-file.ts';
 import { retryAsync, withScope } from '../calls/boundary/bridge.ts';
 import type { ExportSettings } from './export-group.ts';
 import { exportGroup, exportRetries } from './export-group.ts';
-import { GroupSplitError, heirsAfter } from '../core/routing/addresses.ts';
+import type { Source } from '../partitions/merge.ts';
+import { Merge } from '../partitions/merge.ts';
+import { Partition } from '../partitions/partition.ts';
+import { walk } from '../partitions/walk.ts';
 
 /** A key on which the replicas of a group disagree. */
 export interface Difference {
@@ -33,45 +34,8 @@ export interface Verification {
 
 const DIFFERENCES_MAX = 100;
 
-/** A cursor over one member's export. */
-class MemberState {
-  readonly node: NodeId;
-  readonly #parts: ReturnType<typeof exportGroup>;
-  #entries: readonly BackupEntry[] = [];
-  #place = 0;
-  #ended = false;
-  revision: Version = 0;
-
-  constructor(node: NodeId, parts: ReturnType<typeof exportGroup>) {
-    this.node = node;
-    this.#parts = parts;
-  }
-
-  /** Undefined at the end. */
-  get first(): BackupEntry | undefined {
-    return this.#entries[this.#place];
-  }
-
-  skip(): void {
-    this.#place += 1;
-  }
-
-  /** Reads until `first` is defined or the export has ended. */
-  async fill(): Promise<void> {
-    while (this.first === undefined && !this.#ended) {
-      const { value: part } = await this.#parts.next();
-      if (part === undefined) return;
-      this.revision = part.revision;
-      this.#ended = part.type === 'group-end';
-      this.#entries = part.type === 'group-end' ? [] : part.entries;
-      this.#place = 0;
-    }
-  }
-
-  async close(): Promise<void> {
-    await this.#parts.return();
-  }
-}
+/** An entry of a member's export. */
+type Copy = BackupEntry & { readonly node: NodeId };
 
 interface VerifySettings extends ExportSettings {
   readonly onProgress: (keys: number) => void;
@@ -84,78 +48,82 @@ export async function verifyGroups(
   settings: VerifySettings,
 ): Promise<Verification> {
   let total: Verification = { keys: 0, differences: [], differing: 0 };
-  const splits = splitsOf(core.layout ?? {});
-  const queue = groups.map(({ id }) => ({ group: id, splits }));
-  for (const address of queue) {
+  const partitions = groups.map(({ id }) => Partition.of(core.layout ?? {}, id));
+  const verifyNext = async function* (partition: Partition): AsyncIterable<Verification> {
     const attempt = () => {
       // The group may have moved since the last attempt.
-      const { members } = (core.layout?.groups ?? groups).find(({ id }) => id === address.group) as GroupLayout;
-      return verifyGroup(core, address, members, total, settings);
+      const { members } = (core.layout?.groups ?? groups).find(({ id }) => id === partition.group) as GroupLayout;
+      return verifyGroup(core, partition, members, total, settings);
     };
-    try {
-      total = await retryAsync(exportRetries(settings), attempt, settings.signal);
-    } catch (error) {
-      queue.push(...heirsAfter(error, address));
-    }
-  }
+    yield await retryAsync(exportRetries(settings), attempt, settings.signal);
+  };
+  for await (const sum of walk(partitions, verifyNext)) total = sum;
   return total;
 }
 
 /** Returns `before` plus the findings of this group. */
 async function verifyGroup(
   core: ClientCore,
-  address: GroupAddress,
+  partition: Partition,
   members: readonly NodeId[],
   before: Verification,
   settings: VerifySettings,
 ): Promise<Verification> {
   const differences = [...before.differences];
   let { keys, differing } = before;
-  let states: MemberState[] = [];
+  let exports: MemberExport[] = [];
   const compare = async (signal: AbortSignal): Promise<Verification> => {
-    states = members.map((node) => new MemberState(node, exportGroup(core, address, { ...settings, signal }, node)));
-    for (;;) {
-      await Promise.all(states.map((state) => fill(state)));
-      const key = firstKey(states);
-      if (key === undefined) return { keys, differences, differing };
-      const found = states.map(({ first, revision }) => ({ entry: isOf(first, key) ? first : undefined, revision }));
+    exports = members.map(
+      (node) => new MemberExport(node, exportGroup(core, partition, { ...settings, signal }, node)),
+    );
+    const sources = exports.map(({ source }) => source);
+    const merge = new Merge(sources, ({ key }) => bytesToMapKey(key));
+    while (await merge.fill()) {
+      const copies = merge.takeTied();
+      const found = exports.map(({ node, revision }) => ({
+        entry: copies.find((copy) => copy.node === node),
+        revision,
+      }));
       keys += 1;
       if (keys % 1000 === 0) settings.onProgress(keys);
       if (found.some((one, place) => found.slice(place + 1).some((other) => differ(one, other)))) {
         differing += 1;
-        const versions = new Map(states.map(({ node }, place) => [node, found[place]?.entry?.version ?? 0]));
-        if (differing <= DIFFERENCES_MAX) differences.push({ group: address.group, key, versions });
+        const { key } = copies[0] as Copy;
+        const versions = new Map(members.map((node, place) => [node, found[place]?.entry?.version ?? 0]));
+        if (differing <= DIFFERENCES_MAX) differences.push({ group: partition.group, key, versions });
       }
-      for (const state of states) if (isOf(state.first, key)) state.skip();
     }
+    return { keys, differences, differing };
   };
   try {
     // When one member fails, the exports of the others end without waiting for their next page.
     return await withScope(settings.signal, compare);
   } finally {
-    for (const state of states) await state.close();
+    for (const { parts } of exports) await parts.return();
   }
 }
 
-async function fill(state: MemberState): Promise<void> {
-  try {
-    await state.fill();
-  } catch (error) {
-    if (!(error instanceof KvorumError) || error instanceof GroupSplitError || error.code === 'cancelled') throw error;
-    const message = `cannot verify ${nodeName(state.node)}: ${error.message}`;
-    throw new KvorumError(error.code, message, { cause: error });
+class MemberExport {
+  readonly node: NodeId;
+  readonly parts: ReturnType<typeof exportGroup>;
+  revision: Version = 0;
+
+  constructor(node: NodeId, parts: ReturnType<typeof exportGroup>) {
+    this.node = node;
+    this.parts = parts;
   }
-}
 
-function firstKey(states: readonly MemberState[]): Uint8Array | undefined {
-  let least: Uint8Array | undefined;
-  for (const { first } of states)
-    if (first !== undefined && (least === undefined || Buffer.compare(first.key, least) < 0)) least = first.key;
-  return least;
+  readonly source: Source<Copy> = async () => {
+    const { node } = this;
+    const { value: part } = await this.parts.next().catch((error: unknown) => {
+      if (!(error instanceof KvorumError) || error.code === 'cancelled') throw error;
+      throw new KvorumError(error.code, `cannot verify ${nodeName(node)}: ${error.message}`, { cause: error });
+    });
+    this.revision = part?.revision ?? this.revision;
+    if (part?.type !== 'entries') return [];
+    return [{ items: part.entries.map((entry) => ({ ...entry, node })), rest: this.source }];
+  };
 }
-
-const isOf = (entry: BackupEntry | undefined, key: Uint8Array): entry is BackupEntry =>
-  entry !== undefined && Buffer.compare(entry.key, key) === 0;
 
 interface Found {
   readonly entry: BackupEntry | undefined;

@@ -40,7 +40,6 @@ import { servedBy } from './boundary/results.ts';
 import { TracedCore } from './boundary/tracing.ts';
 import type { OpenTransport } from './connections/transport.ts';
 import { outsideAttempts } from './boundary/enclosing-attempts.ts';
-import { addressesOf } from '../core/routing/addresses.ts';
 
 export interface ContextOptions {
   readonly servers: readonly Address[];
@@ -144,11 +143,6 @@ export class ClientContext {
   failOnClose(fail: Stop): () => void {
     if (this.isClosing) fail(clientClosed());
     return this.onClose(() => fail(clientClosed()));
-  }
-
-  /** The groups that hold keys. */
-  async dataGroups(options: CallOptions): Promise<GroupAddress[]> {
-    return addressesOf(this.core.layout ?? (await this.ready(options)));
   }
 
   /** Runs an operation. `address` is that of `ClientCore.submit`. Throws if the options are invalid. */

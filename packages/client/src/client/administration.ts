@@ -25,8 +25,8 @@ import type { Client } from './client.ts';
 import { clusterChanges } from '../cluster/changes/cluster-changes.ts';
 import type { ClusterOptions } from '../cluster/cluster.ts';
 import type { ClusterContext } from '../cluster/status/survey.ts';
-import type { Execute } from '../calls/boundary/command-scope.ts';
-import { withCommands } from '../calls/boundary/command-scope.ts';
+import type { Execute } from '../partitions/command-scope.ts';
+import { withCommands } from '../partitions/command-scope.ts';
 import type { ClientContext } from '../calls/context.ts';
 import { exportRetries } from '../backup/export-group.ts';
 import { finalizeUpgrade } from '../cluster/changes/finalize.ts';
@@ -54,7 +54,7 @@ import { layoutWithQuotas, quotaAdministration } from '../cluster/usage/quotas.t
 import { NO_QUOTAS, prepareQuotaRestore } from '../backup/restore-quotas.ts';
 import { wholeScope } from '../calls/client-scope.ts';
 import { storedResult } from '../calls/boundary/results.ts';
-import { repeatAfterSplit } from '../calls/across-splits.ts';
+import { inOneLayout } from '../partitions/walk.ts';
 
 const WITH_MARKS = 'a backup with unsettled records of an index';
 
@@ -170,10 +170,9 @@ export async function restore(
     };
     return restoreInto(target, backup, onProgress, ttls);
   };
-  const expired = await repeatAfterSplit(() => {
-    const layout = core.layout as Layout;
-    return withCommands(core, layout, { timeoutMs, signal }, (execute) => restoreBy(layout, execute));
-  });
+  const expired = await inOneLayout(context, options, (layout) =>
+    withCommands(core, layout, { timeoutMs, signal }, (execute) => restoreBy(layout, execute)),
+  );
   reportRestore(
     backup,
     { expired, tokens: await tokens.finish(), removedTokens: tokens.removed, quotas, settings: outcome },
@@ -198,14 +197,13 @@ async function abandonRestore(context: ClientContext, cluster: ClusterContext): 
     tokens = await prepareTokenRestore(cluster, undefined, true, notes);
     await tokens.merge();
   };
-  await repeatAfterSplit(() => {
-    const layout = core.layout as Layout;
-    return withCommands(core, layout, options, (execute) => {
+  await inOneLayout(context, options, (layout) =>
+    withCommands(core, layout, options, (execute) => {
       const fence: RestoreTarget['fence'] = (groups) =>
         fenceForRestore(execute, groups, { revision: 0, madeMs: 0 }, clock.wallMs());
       return abandonIn({ layout, execute, fence, undoSettings });
-    });
-  });
+    }),
+  );
   await tokens?.finish();
 }
 
@@ -213,10 +211,9 @@ async function abandonRestore(context: ClientContext, cluster: ClusterContext): 
 export async function setMarks(context: ClientContext, marks: SavedMarks, options: CallOptions): Promise<void> {
   await layoutWithLog(context, WITH_MARKS, options);
   const limits = { timeoutMs: context.timeoutOf(options), signal: options.signal };
-  await repeatAfterSplit(() => {
-    const layout = context.core.layout as Layout;
-    return withCommands(context.core, layout, limits, (execute) => restoreMarks(layout, execute, marks));
-  });
+  await inOneLayout(context, options, (layout) =>
+    withCommands(context.core, layout, limits, (execute) => restoreMarks(layout, execute, marks)),
+  );
 }
 
 function wantsRestartedTtls(options: RestoreOptions): boolean {

@@ -8,7 +8,7 @@
 import type { CommandResult, GroupId, RestoreMarker, Version } from '@kvorum/common';
 import { decodeRestoreMarker, encodeRestoreMarker, RESTORE_MARKER_KEY } from '@kvorum/common';
 import { badRequest } from '../calls/options/arguments.ts';
-import type { Execute } from '../calls/boundary/command-scope.ts';
+import type { Execute } from '../partitions/command-scope.ts';
 
 export interface Marked {
   readonly version: Version;

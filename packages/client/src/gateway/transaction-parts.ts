@@ -14,7 +14,7 @@ import type {
   Version,
 } from '@kvorum/common';
 import { KvorumError, NO_KEY } from '@kvorum/common';
-import type { GroupAddress, HistoryReach } from '@kvorum/common/internal';
+import type { HistoryReach } from '@kvorum/common/internal';
 import { NEVER, READ_HISTORY_POLICY } from '@kvorum/common/internal';
 import type { WriteFilter } from '../core/data-path/deadlines.ts';
 import type { KeyStep, LargeOutcome } from '../core/procedures/large-transaction.ts';
@@ -24,7 +24,6 @@ import { Reservation } from '../core/procedures/reservation.ts';
 import type { KeyRead, ReadHost } from '../core/procedures/snapshot-read.ts';
 import { readSnapshot, steadyBetween } from '../core/procedures/snapshot-read.ts';
 import { extensionCheck, formOf } from '../core/procedures/transaction-form.ts';
-import { repeatAfterSplit } from '../calls/across-splits.ts';
 import { awaiting } from '../calls/boundary/bridge.ts';
 import type { Client } from '../client/client.ts';
 import type { ClientContext } from '../calls/context.ts';
@@ -35,9 +34,9 @@ import type { NetworkClient } from '../client/network-client.ts';
 import { sourceOf } from '../keys/reads/range-reads.ts';
 import { PageStore } from '../history/pages/page-store.ts';
 import { filterOf } from '../history/read-history.ts';
-import { resultIn, unexpected } from '../calls/boundary/results.ts';
+import { unexpected } from '../calls/boundary/results.ts';
 import type { Scanned } from '../keys/reads/scan.ts';
-import { countGroups, countWithTtls, scanGroups } from '../keys/reads/scan.ts';
+import { countWithTtls } from '../keys/reads/scan.ts';
 import { runReads } from '../keys/reads/snapshot-reads.ts';
 import { readVersions } from '../keys/reads/versions.ts';
 import type { Verdict } from '../keys/writes/commit.ts';
@@ -47,6 +46,8 @@ import { reserve } from '../records/transactions/reserve.ts';
 import { OpenWatch } from '../coordination/watch/open-watch.ts';
 import type { Watch, WatchStartOptions } from '../coordination/watch/watch.ts';
 import { wholeScope } from '../calls/client-scope.ts';
+import { Partition } from '../partitions/partition.ts';
+import { inOneLayout } from '../partitions/walk.ts';
 
 export interface RecordRead extends KeyRead {
   /** Undefined if the key never expires, or if its TTL was not read. */
@@ -139,26 +140,15 @@ export class TransactionParts {
     return this.pages.scanTagged(prefix);
   }
 
-  /** One group's entries in a range. After a split, the scan continues in the group's heirs. */
-  async *scanIn(
-    address: GroupAddress,
-    range: KeyRange,
-    detail: ScanDetail,
-    limit = Infinity,
-  ): AsyncGenerator<Scanned, void, undefined> {
-    const { ask } = await sourceOf(this.#context, NO_OPTIONS);
-    yield* scanGroups([address], ask, { range, reverse: false, limit }, detail);
+  /** One partition's entries in a range. */
+  scanIn(partition: Partition, range: KeyRange, detail: ScanDetail, limit?: number): AsyncGenerator<Scanned, void> {
+    return this.pages.scanIn(partition, range, detail, limit);
   }
 
-  async countIn(address: GroupAddress, range: KeyRange): Promise<number> {
+  /** Counts one partition's keys in a range, page by page and with a summary of the TTLs. */
+  async *countWithTtlsIn(partition: Partition, range: KeyRange): AsyncIterable<Page> {
     const { ask } = await sourceOf(this.#context, NO_OPTIONS);
-    return countGroups([address], ask, { range, reverse: false, limit: Infinity });
-  }
-
-  /** Like `countIn`, page by page and with a summary of the TTLs. */
-  async *countWithTtlsIn(address: GroupAddress, range: KeyRange): AsyncIterable<Page> {
-    const { ask } = await sourceOf(this.#context, NO_OPTIONS);
-    yield* countWithTtls(address, ask, range);
+    yield* countWithTtls(partition, ask, range);
   }
 
   /** The current versions of ascending keys that have few others between them; undefined for an absent key. */
@@ -182,15 +172,15 @@ export class TransactionParts {
   }
 
   /** Any one group can tell: a restore marks all before its first write, and clears none before its last. */
-  isRestoring(address: GroupAddress): Promise<boolean> {
-    return this.pages.isRestoring(address);
+  isRestoring(partition: Partition): Promise<boolean> {
+    return this.pages.isRestoring(partition);
   }
 
-  async historyReach(address: GroupAddress): Promise<HistoryReach> {
+  async historyReach(partition: Partition): Promise<HistoryReach> {
     const filter = filterOf({ start: NO_KEY, end: undefined }, 1, NEVER);
     const query = { ...filter, before: undefined, isDetailed: true } as const;
-    const { reply } = await this.#context.submit(query, NO_OPTIONS, undefined, address);
-    if (reply.type !== 'history' || reply.reach === undefined) throw unexpected(reply);
+    const reply = await partition.ask(this.#context, query, 'history', NO_OPTIONS);
+    if (reply.reach === undefined) throw unexpected(reply);
     return reply.reach;
   }
 
@@ -198,12 +188,11 @@ export class TransactionParts {
    * The prefixes of `--keep-previous`, from the partition with this number modulo their count. Needs the role admin.
    */
   async keptPrefixes(partition: number, timeoutMs: number): Promise<readonly Uint8Array[]> {
-    const { reply } = await repeatAfterSplit(async () => {
-      const groups = await this.#context.dataGroups({ timeoutMs });
-      return this.#context.submit(READ_HISTORY_POLICY, { timeoutMs }, undefined, groups[partition % groups.length]);
+    const result = await inOneLayout(this.#context, { timeoutMs }, (layout) => {
+      const all = Partition.all(layout);
+      const asked = all[partition % all.length] as Partition;
+      return asked.ask(this.#context, READ_HISTORY_POLICY, 'history-policy', { timeoutMs });
     });
-    const result = resultIn(reply);
-    if (result.type !== 'history-policy') throw unexpected(result);
     return result.prefixes;
   }
 

@@ -12,7 +12,6 @@ import {
   READ_HISTORY_POLICY,
   splitsOf,
 } from '@kvorum/common/internal';
-import { inHeirs, repeatAfterSplit } from '../calls/across-splits.ts';
 import type { Submitted } from '../core/procedures/requests.ts';
 import { badArgument, badRequest, checkFlag, keyBytes, rangeBytes } from '../calls/options/arguments.ts';
 import { awaitErasure } from './await-erasure.ts';
@@ -31,6 +30,9 @@ import { freeDeleted } from './pages/free-deleted.ts';
 import { purgeMovedNames } from './purge-moved-names.ts';
 import { forgetRestoredFields } from './restore-notes.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';
+import { FIRST_GROUP } from '../cluster/restore-markers.ts';
+import { Partition } from '../partitions/partition.ts';
+import { inHeirs, inPartition } from '../partitions/walk.ts';
 
 const PURGED = 'the values are purged, and the nodes go on erasing them';
 const NAMES_REMAIN = 'the changes are purged, but the names of deleted keys may remain, so repeat the call';
@@ -95,10 +97,7 @@ async function freeBeforePurge(
   options: ClusterOptions,
 ): Promise<void> {
   // This read needs the role admin, so a purge that will be refused frees nothing.
-  await repeatAfterSplit(async () => {
-    const [first] = await context.dataGroups(options);
-    await context.submit(READ_HISTORY_POLICY, options, undefined, first);
-  });
+  await inPartition(context, FIRST_GROUP, options, (first) => first.submit(context, READ_HISTORY_POLICY, options));
   await freeDeleted(context, options, range);
   await awaitIndexSweep(context, options);
 }
@@ -157,9 +156,8 @@ async function sendToAll(
 ): Promise<Submitted[]> {
   // The detailed form of the reply also has the excluded prefixes.
   const command = given.type === 'purge' ? given : { ...given, isDetailed: true as const };
-  const sending = (await context.dataGroups(options)).map((group) =>
-    inHeirs(group, (address) => context.submit(command, options, undefined, address)),
-  );
+  const send = (partition: Partition) => context.submit(command, options, undefined, partition.address);
+  const sending = Partition.all(await context.ready(options)).map((partition) => inHeirs(partition, send));
   return (await allWrites('partitions', sending)).flat();
 }
 

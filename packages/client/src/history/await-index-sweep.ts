@@ -3,15 +3,14 @@
  * contains the indexed value, and so does the name of its orphan or mark. Stateless.
  */
 import { performance } from 'node:perf_hooks';
-import type { GroupId } from '@kvorum/common';
-import type { IndexListQuery } from '@kvorum/common/internal';
-import { repeatAfterSplit } from '../calls/across-splits.ts';
+import type { Layout } from '@kvorum/common';
 import { retryAsync } from '../calls/boundary/bridge.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
-import { addressOf } from '../core/routing/addresses.ts';
 import { AGAIN } from '../core/steps/retry.ts';
 import { listIndexes } from '../records/indexes/list-indexes.ts';
+import { Partition } from '../partitions/partition.ts';
+import { inOneLayout } from '../partitions/walk.ts';
 
 const POLLS = { pauseMsMin: 32, pauseMsMax: 250 };
 /**
@@ -21,16 +20,12 @@ const POLLS = { pauseMsMin: 32, pauseMsMax: 250 };
 const PATIENCE_MS = 2000;
 
 export async function awaitIndexSweep(context: ClientContext, options: CallOptions): Promise<void> {
-  const list = async () => {
-    const layout = await context.ready(options);
-    const ask = async (group: GroupId, query: IndexListQuery) =>
-      (await context.submit(query, options, undefined, addressOf(layout, group))).reply;
-    return listIndexes(layout, ask);
-  };
+  const list = (layout: Layout) =>
+    listIndexes(layout, (group, query) => Partition.of(layout, group).submit(context, query, options));
   let backlogMin = Infinity;
   let progressMs = 0;
   const poll = async (): Promise<undefined | typeof AGAIN> => {
-    const indexes = await repeatAfterSplit(list);
+    const indexes = await inOneLayout(context, options, list);
     const backlog = indexes.reduce((sum, { marks, orphans }) => sum + marks + orphans, 0);
     if (backlog < backlogMin) progressMs = performance.now();
     backlogMin = Math.min(backlogMin, backlog);

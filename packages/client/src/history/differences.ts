@@ -8,15 +8,16 @@
  */
 import type { Expiry, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
-import type { GroupAddress, HistoryPosition, HistoryReach, PastChange } from '@kvorum/common/internal';
+import type { HistoryPosition, HistoryReach, PastChange } from '@kvorum/common/internal';
 import { keyAfter, linkOf } from '@kvorum/common/internal';
-import { heirsAfter } from '../core/routing/addresses.ts';
 import type { RevertedKey } from '../calls/history-calls.ts';
 import type { CollectionHead } from './collection-head.ts';
 import { HEAD_READS_MAX, readHead } from './collection-head.ts';
 import type { KeyState } from './key-state.ts';
 import { ABSENT, expiryFor, hasTtl, isRestored, stateAfter, stateBefore } from './key-state.ts';
 import type { RevertPlan } from './revert-plan.ts';
+import type { Partition } from '../partitions/partition.ts';
+import { pagesFrom, walk } from '../partitions/walk.ts';
 
 const SLICE_BYTES_MAX = 16 * 1024 * 1024;
 /** The approximate memory of a trace, without its key and values. */
@@ -94,48 +95,33 @@ class Slice {
   }
 }
 
-/**
- * Yields the differences of a group from the key `from` on. `revision` is the group's at the preview. After a split,
- * each heir continues after the last key that was yielded.
- */
-export async function* differencesIn(
-  plan: RevertPlan,
-  address: GroupAddress,
-  revision: Version,
-  from = plan.range.start,
-): AsyncGenerator<Write | Skip, void, undefined> {
-  let last: Uint8Array | undefined;
-  try {
-    for await (const difference of differencesInKeyOrder(plan, address, revision, from)) {
-      last = difference.key;
-      yield difference;
-    }
-  } catch (error) {
-    const rest = last === undefined ? from : keyAfter(last);
-    for (const heir of heirsAfter(error, address)) yield* differencesIn(plan, heir, revision, rest);
-  }
+/** Yields the differences of a partition. */
+export function differencesIn(plan: RevertPlan, partition: Partition): AsyncIterable<Write | Skip> {
+  const revision = plan.revisionOf(partition.group);
+  return walk<Write | Skip>([partition], (heir, last) =>
+    differencesInKeyOrder(plan, heir, revision, last === undefined ? plan.range.start : keyAfter(last.key)),
+  );
 }
 
+/** `revision` is the group's at the preview. */
 async function* differencesInKeyOrder(
   plan: RevertPlan,
-  address: GroupAddress,
+  partition: Partition,
   revision: Version,
   from: Uint8Array,
 ): AsyncGenerator<Write | Skip, void, undefined> {
-  for (let start: Uint8Array | undefined = from; start !== undefined;) {
-    const slice: Slice = await traceSlice(plan, address, start);
-    await findPredecessors(plan, address, slice);
+  for await (const slice of pagesFrom(from, (start) => traceSlice(plan, partition, start))) {
+    await findPredecessors(plan, partition, slice);
     const { traces } = slice;
     const sorted = [...traces.keys()].sort();
     for (let at = 0; at < sorted.length; at += HEAD_READS_MAX) {
       const names = sorted.slice(at, at + HEAD_READS_MAX);
-      const heads = await intactHeads(plan, address, slice, names);
+      const heads = await intactHeads(plan, partition, slice, names);
       const differences = names.flatMap(
         (name) => differenceOf(plan, name, traces.get(name) as Trace, revision, heads.get(name)) ?? [],
       );
       yield* await Promise.all(differences.map((difference) => markLostTtl(plan, difference)));
     }
-    start = slice.next;
   }
 }
 
@@ -149,7 +135,7 @@ async function markLostTtl(plan: RevertPlan, difference: Write | Skip): Promise<
 /** Returns the heads of those keys that were large collections at the moment, and whose pages are unchanged. */
 async function intactHeads(
   plan: RevertPlan,
-  address: GroupAddress,
+  partition: Partition,
   slice: Slice,
   names: readonly string[],
 ): Promise<Map<string, CollectionHead>> {
@@ -166,17 +152,14 @@ async function intactHeads(
   if (heads.size === 0) return heads;
   // Rule 2 of collection-head.ts. A key that was absent may have been reverted, edited and deleted again.
   const range = { key: mapKeyToBytes(names[0] as string), end: keyAfter(mapKeyToBytes(names.at(-1) as string)) };
-  let before: HistoryPosition | undefined;
-  do {
-    const page = await plan.page(address, { ...range, before, sinceWallMs: slice.tracedAtMs });
+  const read = (before?: HistoryPosition) => plan.page(partition, { ...range, before, sinceWallMs: slice.tracedAtMs });
+  for await (const page of pagesFrom(undefined, read))
     for (const { key, revision } of page.changes) {
       const name = bytesToMapKey(key);
       const trace = slice.traces.get(name);
       if (trace !== undefined && heads.has(name) && revision > trace.lastRevision)
         slice.set(name, { ...trace, lastRevision: revision });
     }
-    before = page.next;
-  } while (before !== undefined);
   return heads;
 }
 
@@ -221,12 +204,11 @@ function differenceOf(
   return { key, target, expiry, version: present.value ? lastRevision : 0, present: present.value, head };
 }
 
-async function traceSlice(plan: RevertPlan, address: GroupAddress, start: Uint8Array): Promise<Slice> {
+async function traceSlice(plan: RevertPlan, partition: Partition, start: Uint8Array): Promise<Slice> {
   const slice = new Slice();
-  let before: HistoryPosition | undefined;
-  do {
-    const end = slice.next ?? plan.range.end;
-    const page = await plan.page(address, { key: start, end, before, sinceWallMs: plan.toMs + 1 });
+  const read = (before?: HistoryPosition) =>
+    plan.page(partition, { key: start, end: slice.next ?? plan.range.end, before, sinceWallMs: plan.toMs + 1 });
+  for await (const page of pagesFrom(undefined, read)) {
     slice.tracedAtMs = Math.min(slice.tracedAtMs, page.reach.nowMs);
     for (const change of page.changes) {
       const { type, revision, position } = change;
@@ -241,8 +223,7 @@ async function traceSlice(plan: RevertPlan, address: GroupAddress, start: Uint8A
       });
     }
     slice.shrink();
-    before = page.next;
-  } while (before !== undefined);
+  }
   return slice;
 }
 
@@ -250,7 +231,7 @@ async function traceSlice(plan: RevertPlan, address: GroupAddress, start: Uint8A
  * For each key whose first change after the moment lacks the replaced value, looks for the key's last change before the
  * moment.
  */
-async function findPredecessors(plan: RevertPlan, address: GroupAddress, slice: Slice): Promise<void> {
+async function findPredecessors(plan: RevertPlan, partition: Partition, slice: Slice): Promise<void> {
   const open = new Map([...slice.traces].filter(([, { target }]) => target === undefined));
   const names = [...open.keys()].sort();
   const [lowest, highest] = [names[0], names.at(-1)];
@@ -258,7 +239,7 @@ async function findPredecessors(plan: RevertPlan, address: GroupAddress, slice: 
   const range = { key: mapKeyToBytes(lowest), end: keyAfter(mapKeyToBytes(highest)) };
   const newest = [...open.values()].reduce((a, b) => (a.first.revision >= b.first.revision ? a : b));
   for (let before: HistoryPosition | undefined = newest.first.position; before !== undefined && open.size > 0;) {
-    const { changes, reach, next } = await plan.page(address, { ...range, before });
+    const { changes, reach, next } = await plan.page(partition, { ...range, before });
     for (const change of changes) {
       const name = bytesToMapKey(change.key);
       const trace = open.get(name);

@@ -1,7 +1,7 @@
 /** Finds the keys that fill the history of some groups, from a sample of their latest changes. Stateless. */
 import type { KeyRange } from '@kvorum/common';
 import { bytesToMapKey, KvorumError, mapKeyToBytes, NO_KEY } from '@kvorum/common';
-import type { GroupAddress, HistoryPosition } from '@kvorum/common/internal';
+import type { HistoryPosition } from '@kvorum/common/internal';
 import { pastChangeBytes } from '@kvorum/common/internal';
 import { textDecoder } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
@@ -10,6 +10,7 @@ import { filterOf } from './read-history.ts';
 import type { HistoryPage } from './read-page.ts';
 import { readHistoryPage } from './read-page.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
+import type { Partition } from '../partitions/partition.ts';
 
 const GROUPS_MAX = 4;
 const PAGES_PER_GROUP_MAX = 8;
@@ -24,12 +25,12 @@ const ALL_KEYS: KeyRange = { start: NO_KEY, end: undefined };
 export async function fillingKeysText(
   { context, keyScope }: ClientScope,
   options: CallOptions,
-  groups: readonly GroupAddress[],
+  partitions: readonly Partition[],
   ownRange: KeyRange,
 ): Promise<string | undefined> {
   for (const range of keyScope.prefix === '' ? [ALL_KEYS, ownRange] : [ownRange]) {
     try {
-      const keys = await largestKeys(context, options, groups.slice(0, GROUPS_MAX), range);
+      const keys = await largestKeys(context, options, partitions.slice(0, GROUPS_MAX), range);
       const named = keys.length === 0 ? undefined : `the most space goes to ${keys.join(', ')}`;
       if (range === ALL_KEYS) return named && `among the latest changes there, ${named}`;
       const unseen = keyScope.prefix === '' ? 'that the token may not read' : 'outside the namespace';
@@ -45,16 +46,16 @@ export async function fillingKeysText(
 async function largestKeys(
   context: ClientContext,
   options: CallOptions,
-  groups: readonly GroupAddress[],
+  partitions: readonly Partition[],
   range: KeyRange,
 ): Promise<string[]> {
   const sizes = new Map<string, number>();
   let total = 0;
-  for (const address of groups) {
+  for (const partition of partitions) {
     let before: HistoryPosition | undefined;
     for (let page = 0; page < PAGES_PER_GROUP_MAX; page += 1) {
       const query = { ...filterOf(range, Infinity), before };
-      const { changes, next }: HistoryPage = await readHistoryPage(context, options, address, query);
+      const { changes, next }: HistoryPage = await readHistoryPage(context, options, partition, query);
       for (const change of changes) {
         const { key } = change;
         const name = bytesToMapKey(key.subarray(0, NAME_BYTES_MAX)) + (key.length > NAME_BYTES_MAX ? '...' : '');

@@ -4,15 +4,15 @@
  */
 import type { KeyRange } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
-import type { GroupAddress, HistoryPosition, PastChange } from '@kvorum/common/internal';
+import type { HistoryPosition, PastChange } from '@kvorum/common/internal';
 import { dataGroups, hasRule, layoutAfter, MOVED_KEYS, splitsOf } from '@kvorum/common/internal';
-import { repeatAfterSplit } from '../calls/across-splits.ts';
 import { unexpected } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
 import { refreshLayout } from '../calls/current-layout.ts';
 import type { CallOptions } from '../calls/key-value.ts';
-import { addressesOf } from '../core/routing/addresses.ts';
 import { filterOf } from './read-history.ts';
+import { Partition } from '../partitions/partition.ts';
+import { pagesFrom, repeatAfterSplit } from '../partitions/walk.ts';
 
 /** The size of a page, whose keys are looked up in parallel. */
 const CHANGES_MAX = 256;
@@ -23,30 +23,28 @@ export async function purgeMovedNames(context: ClientContext, options: CallOptio
   let hasErased = false;
   await repeatAfterSplit(async () => {
     for (const parent of await parentsIn(context, options)) {
-      let before: HistoryPosition | undefined;
-      do {
-        const { reply } = await context.submit({ ...filter, before }, options, undefined, parent);
-        if (reply.type !== 'history') throw unexpected(reply);
-        const deleted = await positionsOfDeleted(context, options, reply.changes);
+      const read = (before: HistoryPosition | undefined) =>
+        parent.ask(context, { ...filter, before }, 'history', options);
+      for await (const { changes } of pagesFrom(undefined, read)) {
+        const deleted = await positionsOfDeleted(context, options, changes);
         for (const segment of new Set(deleted.map((position) => position.segment))) {
           const offsets = deleted.filter((position) => position.segment === segment).map(({ offset }) => offset);
-          await context.submit({ type: 'purge-names', key: NO_KEY, segment, offsets }, options, undefined, parent);
+          await parent.submit(context, { type: 'purge-names', key: NO_KEY, segment, offsets }, options);
           hasErased = true;
         }
-        before = reply.next;
-      } while (before !== undefined);
+      }
     }
   });
   return hasErased;
 }
 
 /** The groups that have been split; none before the finalize. */
-async function parentsIn(context: ClientContext, options: CallOptions): Promise<GroupAddress[]> {
+async function parentsIn(context: ClientContext, options: CallOptions): Promise<Partition[]> {
   const cached = await context.ready(options);
   if (splitsOf(cached) === 0) return [];
   const layout = hasRule(cached, 'purgedNames') ? cached : await refreshLayout(context, cached, options);
   if (!hasRule(layout, 'purgedNames')) return [];
-  return addressesOf(layout, dataGroups(layoutAfter(layout, splitsOf(layout) - 1)));
+  return Partition.all(layout, dataGroups(layoutAfter(layout, splitsOf(layout) - 1)));
 }
 
 async function positionsOfDeleted(

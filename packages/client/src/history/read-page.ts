@@ -3,18 +3,12 @@
  * continues there. Callers see one history with one reach. Stateless.
  */
 import type { Version } from '@kvorum/common';
-import type {
-  GroupAddress,
-  HistoryAnswer,
-  HistoryQuery,
-  HistoryReach,
-  InheritedHistory,
-  PastChange,
-} from '@kvorum/common/internal';
+import type { HistoryAnswer, HistoryQuery, HistoryReach, InheritedHistory, PastChange } from '@kvorum/common/internal';
 import { NEVER, pagesIn } from '@kvorum/common/internal';
 import { unexpected } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
+import type { Partition } from '../partitions/partition.ts';
 
 export interface HistoryPage extends Omit<HistoryAnswer, 'type' | 'inherited'> {
   /** The group's revision when it answered. */
@@ -23,18 +17,14 @@ export interface HistoryPage extends Omit<HistoryAnswer, 'type' | 'inherited'> {
 
 export type DetailedPage = HistoryPage & { readonly reach: HistoryReach };
 
-/**
- * Returns the pages of a run as one page, with the reach of the last. Throws `GroupSplitError` if the address is
- * outdated. The query's position is then valid in every heir.
- */
+/** Returns the pages of a run as one page, with the reach of the last. A position stays valid after a split. */
 export async function readHistoryPage(
   context: ClientContext,
   options: CallOptions,
-  address: GroupAddress,
+  partition: Partition,
   query: HistoryQuery,
 ): Promise<HistoryPage> {
-  const { reply } = await context.submit(query, options, undefined, address);
-  if (reply.type !== 'history') throw unexpected(reply);
+  const reply = await partition.ask(context, query, 'history', options);
   const pages = pagesIn(reply);
   const changes = pages.flatMap((page) => page.changes);
   const { next, reach, logMs, inherited } = pages.at(-1) ?? reply;
@@ -43,8 +33,8 @@ export async function readHistoryPage(
 
   const cut = { segment: inherited.firstSegment, offset: 0 };
   const askParent = (part: Partial<HistoryQuery>) => {
-    const parent = { ...address, group: inherited.parent };
-    return readHistoryPage(context, options, parent, { ...query, heir: query.heir ?? address.group, ...part });
+    const parent = partition.sibling(inherited.parent);
+    return readHistoryPage(context, options, parent, { ...query, heir: query.heir ?? partition.group, ...part });
   };
   if (changes.length > 0 || next !== undefined) {
     const earlier = reach && (await askParent({ before: cut, sinceWallMs: NEVER }));
@@ -63,10 +53,10 @@ export async function readHistoryPage(
 export async function readDetailedPage(
   context: ClientContext,
   options: CallOptions,
-  address: GroupAddress,
+  partition: Partition,
   query: HistoryQuery,
 ): Promise<DetailedPage> {
-  const page = await readHistoryPage(context, options, address, { ...query, isDetailed: true });
+  const page = await readHistoryPage(context, options, partition, { ...query, isDetailed: true });
   if (page.reach === undefined) throw unexpected({ type: 'history' });
   return { ...page, reach: page.reach };
 }

@@ -6,12 +6,11 @@
  */
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, encodeUtf8, fnv1a, groupsOfPrefix, KvorumError } from '@kvorum/common';
-import type { GroupAddress, HistoryQuery, HistoryReach } from '@kvorum/common/internal';
+import type { HistoryQuery, HistoryReach } from '@kvorum/common/internal';
 import { ancestorOf, countsOf, layoutAfter, lineageOf, NEVER, splitsOf } from '@kvorum/common/internal';
 import { badArgument, badRequest } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
-import { repeatAfterSplit } from '../calls/across-splits.ts';
 import { fillingKeysText } from './filling-keys.ts';
 import { PageStore } from './pages/page-store.ts';
 import { withChecksum } from './history-cursor.ts';
@@ -19,7 +18,9 @@ import { filterOf } from './read-history.ts';
 import type { DetailedPage } from './read-page.ts';
 import { readDetailedPage } from './read-page.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
-import { addressesOf } from '../core/routing/addresses.ts';
+import { layoutWithLog } from '../calls/current-layout.ts';
+import { layoutWithSplits, Partition } from '../partitions/partition.ts';
+import { inOneLayout } from '../partitions/walk.ts';
 
 /**
  * The options of the requests that end a hold. An aborted or failed revert ends its holds too, and should not wait long
@@ -62,7 +63,18 @@ export class RevertPlan {
   #revisions: readonly Version[] | undefined;
 
   /** `goal` may be the text of an earlier plan. */
-  constructor(scope: ClientScope, options: CallOptions, layout: Layout, range: KeyRange, goal: Goal | string) {
+  static async open(
+    scope: ClientScope,
+    options: CallOptions,
+    range: KeyRange,
+    goal: Goal | string,
+  ): Promise<RevertPlan> {
+    await layoutWithLog(scope.context, 'a revert of a prefix', options);
+    const layout = await layoutWithSplits(scope.context, typeof goal === 'string' ? splitsOfPlan(goal) : 0, options);
+    return new RevertPlan(scope, options, layout, range, goal);
+  }
+
+  private constructor(scope: ClientScope, options: CallOptions, layout: Layout, range: KeyRange, goal: Goal | string) {
     this.#scope = scope;
     this.#context = scope.context;
     this.#options = options;
@@ -84,9 +96,9 @@ export class RevertPlan {
     this.#adopt(layout);
   }
 
-  /** The groups that may have keys of the range. They do not change after `fix`. */
-  get addresses(): GroupAddress[] {
-    return addressesOf(this.#layout, this.#groups);
+  /** The partitions that may have keys of the range. They do not change after `fix`. */
+  get partitions(): Partition[] {
+    return Partition.all(this.#layout, this.#groups);
   }
 
   /** The plan as the string that callers get. Its checksum ties it to the cluster and the prefix. */
@@ -105,14 +117,14 @@ export class RevertPlan {
    * plan.
    */
   async fix(): Promise<void> {
-    const pages = await repeatAfterSplit(() => {
-      this.#adopt(this.#context.core.layout ?? this.#layout);
-      return Promise.all(this.addresses.map((address) => this.#read(address, { sinceWallMs: NEVER })));
+    const pages = await inOneLayout(this.#context, this.#options, (layout) => {
+      this.#adopt(layout);
+      return Promise.all(this.partitions.map((partition) => this.#read(partition, { sinceWallMs: NEVER })));
     });
     const reaches = pages.flatMap(({ revision, reach }) => (revision === 0 ? [] : reach));
     // A group that was idle until after a restart seems younger than the cluster.
     const bornMs = reaches.length === 0 ? 0 : Math.min(...reaches.map((reach) => reach.bornMs));
-    const short = this.addresses.filter((_, place) => !this.#reachesMoment(pages[place] as DetailedPage));
+    const short = this.partitions.filter((_, place) => !this.#reachesMoment(pages[place] as DetailedPage));
     const hasRest = short.length < this.#groups.length && this.toMs >= bornMs;
     if (this.isPartial && hasRest) this.skippedGroups = short.map(({ group }) => group);
     else if (short.length > 0 || this.toMs < bornMs) throw await this.#refusal(short, reaches, hasRest, bornMs);
@@ -122,9 +134,9 @@ export class RevertPlan {
   }
 
   /** Reads a page of a group's history. The first page of a range waits for the transactions that are writing to it. */
-  async page(address: GroupAddress, query: Partial<HistoryQuery>): Promise<DetailedPage> {
-    const page = await this.#read(address, query);
-    if (!this.#reachesMoment(page)) throw await this.#refusal([address], [page.reach], this.#groups.length > 1);
+  async page(partition: Partition, query: Partial<HistoryQuery>): Promise<DetailedPage> {
+    const page = await this.#read(partition, query);
+    if (!this.#reachesMoment(page)) throw await this.#refusal([partition], [page.reach], this.#groups.length > 1);
     return page;
   }
 
@@ -134,10 +146,9 @@ export class RevertPlan {
     const id = fnv1a(encodeUtf8(`${this.#subject} ${this.toMs}`));
     const command = { type: 'history-hold', key, end, id, isHeld } as const;
     const options = isHeld ? this.#options : RELEASE;
-    await repeatAfterSplit(async () => {
-      const layout = this.#context.core.layout ?? this.#layout;
-      const addresses = addressesOf(layout, withAncestors(layout, groupsOfPrefix(layout, key)));
-      const sent = addresses.map((address) => this.#context.submit(command, options, undefined, address));
+    await inOneLayout(this.#context, options, async (layout) => {
+      const partitions = Partition.all(layout, withAncestors(layout, groupsOfPrefix(layout, key)));
+      const sent = partitions.map((partition) => partition.submit(this.#context, command, options));
       await Promise.allSettled(sent);
       await Promise.all(sent);
     });
@@ -152,9 +163,9 @@ export class RevertPlan {
     this.#groups = groups;
   }
 
-  async #read(address: GroupAddress, part: Partial<HistoryQuery>): Promise<DetailedPage> {
+  async #read(partition: Partition, part: Partial<HistoryQuery>): Promise<DetailedPage> {
     const query = { ...filterOf(this.range, Infinity), before: undefined, ...part, hasDeadlines: true } as const;
-    const page = await readDetailedPage(this.#context, this.#options, address, query);
+    const page = await readDetailedPage(this.#context, this.#options, partition, query);
     for (const { prefix, timeMs } of page.reach.gaps) if (timeMs > this.toMs) this.excluded.add(bytesToMapKey(prefix));
     return page;
   }
@@ -165,7 +176,7 @@ export class RevertPlan {
 
   /** Explains why the `short` groups cannot return to the moment. `hasRest` is whether other groups can. */
   async #refusal(
-    short: readonly GroupAddress[],
+    short: readonly Partition[],
     reaches: readonly HistoryReach[],
     hasRest: boolean,
     bornMs = 0,
@@ -207,7 +218,7 @@ export class RevertPlan {
 }
 
 /** The number of splits after which the plan with this text was made. It does not validate the text. */
-export function splitsOfPlan(text: string): number {
+function splitsOfPlan(text: string): number {
   return Math.floor((numbersIn(text)[1] || 0) / SPLIT);
 }
 
@@ -220,8 +231,8 @@ function withAncestors(layout: Layout, groups: readonly GroupId[]): GroupId[] {
   return [...new Set(groups.flatMap((group) => lineageOf(counts, group)))];
 }
 
-function partitionsText(addresses: readonly GroupAddress[]): string {
-  const groups = addresses.map(({ group }) => group);
+function partitionsText(partitions: readonly Partition[]): string {
+  const groups = partitions.map(({ group }) => group);
   const more = groups.length > NAMED_GROUPS_MAX ? ` and ${groups.length - NAMED_GROUPS_MAX} more` : '';
   return `partition${groups.length > 1 ? 's' : ''} ${groups.slice(0, NAMED_GROUPS_MAX).join(', ')}${more}`;
 }

@@ -13,11 +13,10 @@
  * that may have written keys leaves its holds in place when it fails, unless it can never continue.
  */
 import { bytesToMapKey, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
-import { HISTORY_HOLD_MS, isEntryKey, isIndexKey, isSpaceRefusal, splitsOf } from '@kvorum/common/internal';
+import { HISTORY_HOLD_MS, isEntryKey, isIndexKey, isSpaceRefusal } from '@kvorum/common/internal';
 import { throwAsNotApplied } from '../core/steps/errors.ts';
 import { badArgument, badRequest, checkFlag, rangeBytes } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
-import { layoutWithLog, refreshLayout } from '../calls/current-layout.ts';
 import type { Bytes, CallOptions } from '../calls/key-value.ts';
 import { textDecoder, withKeyText, withText } from '../calls/boundary/results.ts';
 import { timeSlice } from '../calls/boundary/time-slices.ts';
@@ -27,7 +26,7 @@ import type { RevertedKey, RevertPrefixOptions, RevertPrefixResult, RevertProgre
 import { momentOf } from './moment.ts';
 import { commitInParts, commitWrites, keepsPreviousValues, RevertBatch } from './revert-batch.ts';
 import type { Goal } from './revert-plan.ts';
-import { RevertPlan, splitsOfPlan } from './revert-plan.ts';
+import { RevertPlan } from './revert-plan.ts';
 import type { KeyScope } from '../calls/options/key-scope.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
 import { isLink, storedValueOf } from '../calls/boundary/large-redis-values.ts';
@@ -47,11 +46,7 @@ export async function revertPrefix(
   if (prefix.length === 0 && options.all !== true)
     throw badRequest('the empty prefix reverts every key; pass { all: true } to confirm that');
   const call = { signal: options.signal, timeoutMs: options.timeoutMs, onServed: options.onServed };
-  const splits = typeof goal === 'string' ? splitsOfPlan(goal) : 0;
-  const layout = await layoutWithLog(context, 'a revert of a prefix', call)
-    .then((found) => (splitsOf(found) < splits ? refreshLayout(context, found, call) : found))
-    .catch(throwAsNotApplied);
-  const plan = new RevertPlan(scope, call, layout, range, goal);
+  const plan = await RevertPlan.open(scope, call, range, goal).catch(throwAsNotApplied);
   if (options.restoreTtl !== undefined && options.restoreTtl !== plan.restoreTtl)
     throw badRequest('the plan was made with another setting for restoring TTLs; omit the setting, or make a new plan');
   plan.isPartial ||= options.partial === true;
@@ -145,9 +140,9 @@ class PrefixRevert {
     let whole: RevertBatch | undefined = new RevertBatch('large');
     let batch = new RevertBatch('ordinary');
     const full: RevertBatch[] = [];
-    for (const address of this.#plan.addresses) {
-      if (this.#plan.skippedGroups.includes(address.group)) continue;
-      for await (const difference of differencesIn(this.#plan, address, this.#plan.revisionOf(address.group))) {
+    for (const partition of this.#plan.partitions) {
+      if (this.#plan.skippedGroups.includes(partition.group)) continue;
+      for await (const difference of differencesIn(this.#plan, partition)) {
         if ('reason' in difference) {
           await this.#report(difference);
           continue;
@@ -167,7 +162,7 @@ class PrefixRevert {
   }
 
   /**
-   * Commits a batch. Splits a batch whose replaced values the history would not all record, unless it is the whole
+   * Commits a batch. Halves a batch whose replaced values the history would not all record, unless it is the whole
    * revert, which must stay atomic.
    */
   async #commit(writes: readonly Write[], isWhole = false): Promise<void> {

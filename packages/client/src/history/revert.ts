@@ -6,10 +6,8 @@ import type { Expiry, FailedCheck, TransactionOperation, Version } from '@kvorum
 import { bytesToMapKey, encodeUtf8, KEEP_EXPIRY, KvorumError } from '@kvorum/common';
 import type { HistoryPosition } from '@kvorum/common/internal';
 import { linkOf } from '@kvorum/common/internal';
-import { addressOfKey } from '../core/routing/addresses.ts';
 import { throwAsNotApplied } from '../core/steps/errors.ts';
 import { checkFlag, checkInteger, checkVersion } from '../calls/options/arguments.ts';
-import { repeatAfterSplit } from '../calls/across-splits.ts';
 import type { ClientContext } from '../calls/context.ts';
 import { layoutWithLog } from '../calls/current-layout.ts';
 import type { Bytes, CallOptions } from '../calls/key-value.ts';
@@ -23,12 +21,12 @@ import { readHead, relinkSteps, rereadHead } from './collection-head.ts';
 import { isCompleteAfter } from './differences.ts';
 import { ABSENT, expiryFor, hasTtl, stateAfter, stateBefore } from './key-state.ts';
 import { PageStore } from './pages/page-store.ts';
-import { filterOf, GroupHistory, rangeOfKey } from './read-history.ts';
-import type { DetailedPage } from './read-page.ts';
+import { changesOfKey, filterOf, rangeOfKey } from './read-history.ts';
 import { readDetailedPage } from './read-page.ts';
 import { commandOf } from './revert-batch.ts';
 import type { ClientScope } from '../calls/client-scope.ts';
 import { wholeScope } from '../calls/client-scope.ts';
+import { inPartition, pagesFrom } from '../partitions/walk.ts';
 
 const UNREACHED_VERSION = Number.MAX_SAFE_INTEGER;
 /** The maximum number of a key's versions that an error message lists. */
@@ -75,10 +73,11 @@ export async function revert(
   const request = `revert ${version} ${expectedVersion}${restoreTtl ? ' ttl' : ''}`;
   const idempotency = idempotencyOf(options, [encodeUtf8(request), key], keyScope);
   const call = { signal, timeoutMs, onServed };
-  const target = await beforeWrite(() => lookUp(context, key, version, restoreTtl, call));
+  const target = await lookUp(context, key, version, restoreTtl, call).catch(throwAsNotApplied);
   if (target === undefined && idempotency === undefined) throw await notInHistory(context, key, version, call);
   const id = target?.value && linkOf(target.value);
-  const head = id === undefined ? undefined : await beforeWrite(() => intactHead(context, key, id, version, call));
+  const head =
+    id === undefined ? undefined : await intactHead(context, key, id, version, call).catch(throwAsNotApplied);
   const refusal = id !== undefined && head === undefined ? pagesGone(version) : ended(version, target?.endedBy);
   if (refusal !== undefined && idempotency === undefined) throw refusal;
   const rules = options[BUCKET_RULES];
@@ -126,11 +125,6 @@ export async function revert(
   throw new KvorumError('conflict', message);
 }
 
-/** Runs reads that precede the write, and repeats them after a split. */
-function beforeWrite<Result>(reads: () => Promise<Result>): Promise<Result> {
-  return repeatAfterSplit(reads).catch(throwAsNotApplied);
-}
-
 /** `defaultTtlMs` takes the place of the present TTL, for a key that is absent. */
 function operationOf(
   key: Uint8Array,
@@ -164,20 +158,17 @@ async function intactHead(
   const store = new PageStore(context, options);
   const head = await readHead(store, key, id);
   if (head === undefined || (await store.get(key))?.version === version) return head;
-  const address = addressOfKey(await context.ready(options), key);
+  const filter = filterOf(rangeOfKey(key), Infinity);
+  const read = (before: HistoryPosition | undefined) =>
+    inPartition(context, key, options, (each) => readDetailedPage(context, options, each, { ...filter, before }));
   let linkWrites = 0;
-  let before: HistoryPosition | undefined;
-  do {
-    const query = { ...filterOf(rangeOfKey(key), Infinity), before };
-    const page: DetailedPage = await readDetailedPage(context, options, address, query);
+  for await (const page of pagesFrom(undefined, read))
     for (const { revision, value, previous, details } of page.changes) {
       if (revision > version && value !== undefined && linkOf(value) === id) linkWrites += 1;
       if (linkWrites > head.reverts || details?.isPurged === true) return undefined;
       if (revision === version || previous?.version === version)
         return isCompleteAfter(page.reach, bytesToMapKey(key), revision) ? head : undefined;
     }
-    before = page.next;
-  } while (before !== undefined);
   return undefined;
 }
 
@@ -202,13 +193,11 @@ async function lookUp(
     currentVersion === version ? { currentVersion, value: reply.found?.value, expiry: KEEP_EXPIRY } : undefined;
   if (current !== undefined && !restoreTtl) return current;
 
-  const layout = await context.ready(options);
   const filter = { ...filterOf(rangeOfKey(key), 1, 0, version), isDetailed: true, hasDeadlines: true } as const;
-  const history = new GroupHistory(context, options, filter, addressOfKey(layout, key));
-  await history.fill();
-  if (history.newest === undefined) return current;
-  const change = history.newest;
-  const past = (change.revision === version ? stateAfter(change) : stateBefore(change, history.logMs)) ?? ABSENT;
+  const { value: newest } = await changesOfKey(context, options, filter).next();
+  if (newest === undefined) return current;
+  const { change, logMs } = newest;
+  const past = (change.revision === version ? stateAfter(change) : stateBefore(change, logMs)) ?? ABSENT;
   const target = { currentVersion, value: past.value, expiry: KEEP_EXPIRY };
   // A change from before cluster version 4 does not say whether its values had a TTL.
   if (!change.details?.decidedAt) return target;
@@ -225,7 +214,7 @@ async function notInHistory(
   version: Version,
   options: CallOptions,
 ): Promise<KvorumError> {
-  const versions = await beforeWrite(() => newestVersions(context, key, options));
+  const versions = await newestVersions(context, key, options).catch(throwAsNotApplied);
   const listed = `${versions.slice(0, LISTED_MAX).join(', ')}${versions.length > LISTED_MAX ? ' and older ones' : ''}`;
   const cause = `the history has no version ${version} of this key: it is no longer retained, or the key never had it`;
   const remedy =
@@ -240,14 +229,11 @@ async function newestVersions(context: ClientContext, key: Uint8Array, options: 
   const { reply } = await context.submit({ type: 'ttl', key }, options);
   if (reply.type !== 'ttl') throw unexpected(reply);
   const versions = new Set(reply.found && [`${reply.found.version}`]);
-  const address = addressOfKey(await context.ready(options), key);
-  const history = new GroupHistory(context, options, filterOf(rangeOfKey(key), LISTED_MAX + 1), address);
-  while (versions.size <= LISTED_MAX) {
-    await history.fill();
-    if (history.newest === undefined) break;
-    const { type, revision, previous } = history.take();
+  for await (const { change } of changesOfKey(context, options, filterOf(rangeOfKey(key), LISTED_MAX + 1))) {
+    const { type, revision, previous } = change;
     versions.add(type === 'put' ? `${revision}` : `${revision} (${type === 'delete' ? 'deleted' : type})`);
     if (previous !== undefined) versions.add(`${previous.version}`);
+    if (versions.size > LISTED_MAX) break;
   }
   return [...versions];
 }

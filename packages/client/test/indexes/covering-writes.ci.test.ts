@@ -5,6 +5,7 @@ import type { Client } from '../../src/index.ts';
 import { createIdempotencyKey } from '../../src/index.ts';
 import { collect, refusal, sharedCluster } from '../shared-cluster.ts';
 import { entriesOf, indexes, keysOf } from './support.ts';
+import { Partition } from '../../src/partitions/partition.ts';
 
 const cluster = await sharedCluster();
 const { client } = cluster;
@@ -19,7 +20,7 @@ async function marksOf(bucket: string): Promise<{ ever: number; records: string[
   const keys = await collect(client.keys({ prefix: `${bucket}#index#` }));
   const marks = { ever: 0, records: [] as string[] };
   for (const { key } of keys.filter(({ keyText }) => /#index#[nu][^,]*,$/.test(keyText)))
-    for (const address of await context.dataGroups({})) {
+    for (const { address } of Partition.all(await client.ready())) {
       const { reply } = await context.submit({ type: 'index-marks', key, after: 0 }, {}, undefined, address);
       marks.ever += reply.state.newestMark;
       for (const { record } of reply.marks) marks.records.push(`${Buffer.from(record)}`.slice(bucket.length + 1));

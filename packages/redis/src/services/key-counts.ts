@@ -9,10 +9,10 @@
  * until which the counts are kept current. Invariants: a pause separates two counts, however often INFO is called; the
  * totals never mix counts from before and after a split.
  */
+import type { Partition } from '@kvorum/client/internal';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Version } from '@kvorum/common';
 import { keysWith } from '@kvorum/common';
-import type { GroupAddress } from '@kvorum/common/internal';
 import { hiddenKinds } from '@kvorum/common/internal';
 import { databasePrefix, DATABASES } from '../data/names.ts';
 import { fromBytes, toBytes } from '../resp/reply.ts';
@@ -139,26 +139,26 @@ export class KeyCounts {
   /** `hiddenRevision` is undefined if no hidden key has changed. */
   async #count(group: GroupId, revision: Version, hiddenRevision: Version | undefined): Promise<void> {
     const last = hiddenRevision === undefined ? this.#counts.get(group) : undefined;
-    const address = { group, splits: this.#splits };
+    const partition = this.#cluster.partitionOf(group);
     const counts =
-      last === undefined ? await this.#countAll(address) : last.with(0, await this.#countDatabase(address, 0));
+      last === undefined ? await this.#countAll(partition) : last.with(0, await this.#countDatabase(partition, 0));
     this.#counts.set(group, counts);
     this.#seen.set(group, revision);
     if (hiddenRevision !== undefined) this.#seenHidden.set(group, hiddenRevision);
   }
 
-  async #countAll(address: GroupAddress): Promise<Count[]> {
+  async #countAll(partition: Partition): Promise<Count[]> {
     const counts = Array<Count>(DATABASES).fill(NO_KEYS);
-    for (let database = 0; database < DATABASES; database = await this.#firstInUse(address, database + 1))
-      counts[database] = await this.#countDatabase(address, database);
+    for (let database = 0; database < DATABASES; database = await this.#firstInUse(partition, database + 1))
+      counts[database] = await this.#countDatabase(partition, database);
     return counts;
   }
 
-  async #countDatabase(address: GroupAddress, database: number): Promise<Count> {
+  async #countDatabase(partition: Partition, database: number): Promise<Count> {
     const parts = transactionPartsOf(this.#cluster.client);
     const range = keysWith(toBytes(databasePrefix(database)));
     let total = NO_KEYS;
-    for await (const { count, ttls = { count: 0, meanMs: 0 } } of parts.countWithTtlsIn(address, range)) {
+    for await (const { count, ttls = { count: 0, meanMs: 0 } } of parts.countWithTtlsIn(partition, range)) {
       const deadlineSumMs = ttls.count * (performance.now() + ttls.meanMs);
       total = add(total, { keys: count, expiring: ttls.count, deadlineSumMs });
     }
@@ -166,10 +166,10 @@ export class KeyCounts {
   }
 
   /** Returns the first database from this one on that has a key, or else `DATABASES`. It takes one read. */
-  async #firstInUse(address: GroupAddress, from: number): Promise<number> {
+  async #firstInUse(partition: Partition, from: number): Promise<number> {
     if (from === DATABASES) return from;
     const range = { start: toBytes(databasePrefix(from)), end: NAMED_KEYS.end };
-    for await (const { key } of transactionPartsOf(this.#cluster.client).scanIn(address, range, 'keys', 1))
+    for await (const { key } of transactionPartsOf(this.#cluster.client).scanIn(partition, range, 'keys', 1))
       return parseInt(fromBytes(key).charAt(hiddenKinds.named.length), DATABASES);
     return DATABASES;
   }

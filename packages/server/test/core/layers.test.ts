@@ -64,6 +64,7 @@ const LAYERS = {
     'core',
     'adapters',
     'calls',
+    'partitions',
     'keys',
     'coordination',
     'records',
@@ -174,6 +175,25 @@ describe("the server's core", () => {
     const declaration = new RegExp(`^export interface ${name}\\b.*?^}`, 'ms').exec(sourceOf(file))?.[0];
     expect(declaration).toBeDefined();
     expect(declaration).not.toMatch(/@internal|Partial</);
+  });
+});
+
+describe('above the servers', () => {
+  const packages = fileURLToPath(new URL('../../..', import.meta.url));
+  const sources = ['client', 'cli', 'dashboard', 'http', 'redis'].flatMap((name) =>
+    readdirSync(path.join(packages, name, 'src'), { recursive: true, encoding: 'utf8' })
+      .filter((file) => /\.tsx?$/.test(file))
+      .map((file) => `${name}/src/${file.replaceAll(path.sep, '/')}`),
+  );
+  const filesWith = (pattern: RegExp): string[] =>
+    sources.filter((file) => pattern.test(readFileSync(path.join(packages, file), 'utf8')));
+
+  it("only the client's core and the walker see the address of a group, or its failure after a split", () => {
+    const outside = filesWith(/GroupAddress|GroupSplitError|routing\/addresses|address\.splits/).filter(
+      (file) => !/^client\/src\/(core|partitions)\//.test(file),
+    );
+    // These two wrap `ClientCore.submit`, and pass its arguments on.
+    expect(outside.sort()).toEqual(['client/src/calls/boundary/tracing.ts', 'client/src/calls/context.ts']);
   });
 });
 

@@ -5,7 +5,7 @@
 import type { GroupId, Layout, Version } from '@kvorum/common';
 import { KvorumError, NO_KEY } from '@kvorum/common';
 import { ancestorOf, countsOf, dataGroups, splitsOf } from '@kvorum/common/internal';
-import { withCommands } from '../../calls/boundary/command-scope.ts';
+import { withCommands } from '../../partitions/command-scope.ts';
 import type { Recovery } from '../status/recovery-plan.ts';
 import type { ClusterContext } from '../status/survey.ts';
 

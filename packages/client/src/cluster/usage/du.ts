@@ -6,7 +6,7 @@
  */
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, defaultLimits, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
-import type { GroupAddress, UsageAnswer, UsageQuery, UsageRow, Use } from '@kvorum/common/internal';
+import type { UsageAnswer, UsageQuery, UsageRow, Use } from '@kvorum/common/internal';
 import {
   addUse,
   hiddenKinds,
@@ -20,23 +20,23 @@ import { checkInteger, rangeBytes } from '../../calls/options/arguments.ts';
 import { unlessForeign } from '../../keys/reads/unless-foreign.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import { layoutWithLog } from '../../calls/current-layout.ts';
-import { textDecoder, unexpected } from '../../calls/boundary/results.ts';
+import { textDecoder } from '../../calls/boundary/results.ts';
 import { indexSeparatorAfter } from '../../records/indexes/index-listing.ts';
 import type { UsageOptions, UsageReport } from './usage.ts';
 import { rangeOf } from '../../core/watch/key-selection.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
-import { addressesOf, addressOf, addressOfKey, heirsAfter } from '../../core/routing/addresses.ts';
-import { repeatAfterSplit } from '../../calls/across-splits.ts';
+import { Partition } from '../../partitions/partition.ts';
+import { inHeirs, inPartition, pagesFrom } from '../../partitions/walk.ts';
 
 type Segments = Pick<UsageQuery, 'offset' | 'separators' | 'run'>;
 
-/** A cursor over one range of one group. Names are map keys. */
-interface Source {
-  readonly address: GroupAddress;
-  rest: KeyRange | undefined;
+/** A cursor over one range of one partition. Names are map keys. */
+interface Cursor {
+  readonly partition: Partition;
+  readonly rest: KeyRange;
   /** The last names of its last two replies. */
-  last: string;
-  lastBefore: string;
+  readonly last: string;
+  readonly lastBefore: string;
 }
 
 const DATABASES = 16;
@@ -90,8 +90,6 @@ export async function du({ context, keyScope }: ClientScope, options: UsageOptio
   return { ...total, entries, others, isEstimate: reader.hasSeenWrites };
 }
 
-type Page = UsageAnswer & { readonly rest: KeyRange | undefined };
-
 class UsageReader {
   hasSeenWrites = false;
   readonly #context: ClientContext;
@@ -109,7 +107,7 @@ class UsageReader {
    */
   async readablePrefixes(prefix: Uint8Array): Promise<string[]> {
     const asked = bytesToMapKey(prefix);
-    const { allowed } = await repeatAfterSplit(() => this.#ask(addressOf(this.#layout, 1), keysWith(prefix), ONE_ROW));
+    const { allowed } = await this.#sumIn(1, keysWith(prefix));
     this.#revisions.clear();
     if (allowed.length === 0) return [asked];
     const within = [...new Set(allowed.map(bytesToMapKey))].filter((each) => each.startsWith(asked));
@@ -125,67 +123,51 @@ class UsageReader {
     take: (name: string, use: Use) => void,
   ): Promise<void> {
     const sums = new Map<string, Use>();
-    let open = ranges.flatMap((rest) =>
-      addressesOf(this.#layout).map((address): Source => ({ address, rest, last: '', lastBefore: '' })),
-    );
-    const advance = async (source: Source): Promise<void> => {
-      let page: Page;
-      try {
-        page = await this.#ask(source.address, source.rest as KeyRange, segments);
-      } catch (error) {
-        for (const address of heirsAfter(error, source.address)) open.push({ ...source, address });
-        source.rest = undefined;
-        return;
-      }
-      const { rows, rest } = page;
+    const partitions = Partition.all(this.#context.core.layout as Layout);
+    let open = ranges.flatMap((rest) => partitions.map((partition) => ({ partition, rest, last: '', lastBefore: '' })));
+    const advance = async (partition: Partition, { rest, last: lastBefore }: Cursor): Promise<Cursor[]> => {
+      const { rows, next } = await this.#ask(partition, rest, segments);
       await this.#addAttachments(rows);
-      [source.rest, source.lastBefore] = [rest, source.last];
+      let last = lastBefore;
       for (const row of rows) {
-        source.last = bytesToMapKey(row.name);
-        sums.set(source.last, addUse(sums.get(source.last) ?? noUse(), row));
+        last = bytesToMapKey(row.name);
+        sums.set(last, addUse(sums.get(last) ?? noUse(), row));
       }
+      return next === undefined ? [] : [{ partition, rest: { ...rest, start: next }, last, lastBefore }];
     };
     for (let passed: string | undefined = ''; passed !== undefined;) {
-      await Promise.all(open.filter(({ lastBefore }) => lastBefore <= (passed as string)).map(advance));
-      open = open.filter(({ rest }) => rest !== undefined);
+      const advancing = open.map(async (cursor) =>
+        cursor.lastBefore > (passed as string) ? cursor : inHeirs(cursor.partition, (heir) => advance(heir, cursor)),
+      );
+      open = (await Promise.all(advancing)).flat(2);
       [passed] = open.map(({ last }) => last).sort();
       for (const [name, use] of sums) if ((passed === undefined || name < passed) && sums.delete(name)) take(name, use);
     }
   }
 
-  get #layout(): Layout {
-    return this.#context.core.layout as Layout;
-  }
-
   async #addAttachments(rows: readonly UsageRow[]): Promise<void> {
     const links = rows.flatMap((row) => row.heads.map((head) => ({ row, head })));
     const add = async ({ row, head }: (typeof links)[number]): Promise<void> => {
-      for (let range: KeyRange | undefined = keysWith(head); range !== undefined;) {
-        const rest: KeyRange = range;
-        const ask = () => this.#ask(addressOfKey(this.#layout, head), rest, ONE_ROW);
-        const page = await unlessForeign(repeatAfterSplit(ask));
-        if (page === undefined) return;
-        for (const use of page.rows) addUse(row, use);
-        range = page.rest;
-      }
+      const { end } = keysWith(head);
+      const read = async (start: Uint8Array): Promise<Partial<UsageAnswer>> =>
+        (await unlessForeign(this.#sumIn(head, { start, end }))) ?? {};
+      for await (const page of pagesFrom(head, read)) for (const use of page.rows ?? []) addUse(row, use);
     };
     while (links.length > 0) await Promise.all(links.splice(0, HEADS_AT_ONCE).map(add));
   }
 
-  async #ask(address: GroupAddress, { start, end }: KeyRange, segments: Segments): Promise<Page> {
-    const { reply, group } = await this.#context.submit(
-      { type: 'usage', key: start, end, ...segments },
-      this.#options,
-      undefined,
-      address,
-    );
-    if (reply.type !== 'usage') throw unexpected(reply);
+  #sumIn(groupOrKey: GroupId | Uint8Array, range: KeyRange): Promise<UsageAnswer> {
+    return inPartition(this.#context, groupOrKey, this.#options, (partition) => this.#ask(partition, range, ONE_ROW));
+  }
+
+  async #ask(partition: Partition, { start: key, end }: KeyRange, segments: Segments): Promise<UsageAnswer> {
+    const { group } = partition;
+    const reply = await partition.ask(this.#context, { type: 'usage', key, end, ...segments }, 'usage', this.#options);
     const pages = pagesIn(reply);
     for (const { served } of pages) {
       this.hasSeenWrites ||= served.revision !== (this.#revisions.get(group) ?? served.revision);
       this.#revisions.set(group, served.revision);
     }
-    const next = pages.at(-1)?.next;
-    return { ...reply, rows: pages.flatMap(({ rows }) => rows), rest: next && { start: next, end } };
+    return { ...reply, rows: pages.flatMap(({ rows }) => rows), next: pages.at(-1)?.next };
   }
 }

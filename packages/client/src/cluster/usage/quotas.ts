@@ -4,7 +4,7 @@
  */
 import type { Layout } from '@kvorum/common';
 import { KvorumError, NO_KEY } from '@kvorum/common';
-import type { GroupAddress, GroupUse, Quota } from '@kvorum/common/internal';
+import type { GroupUse, Quota } from '@kvorum/common/internal';
 import { addUse, noUse } from '@kvorum/common/internal';
 import { badArgument, badRequest, checkInteger, rangeBytes } from '../../calls/options/arguments.ts';
 import type { ClusterOptions } from '../cluster.ts';
@@ -13,13 +13,13 @@ import type { ClusterContext } from '../status/survey.ts';
 import { survey } from '../status/survey.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import { refreshLayout, layoutWithLog } from '../../calls/current-layout.ts';
-import { inHeirs } from '../../calls/across-splits.ts';
 import { afterWrite } from '../../calls/boundary/after-write.ts';
-import { textDecoder, unexpected } from '../../calls/boundary/results.ts';
+import { textDecoder } from '../../calls/boundary/results.ts';
 import { checkSize } from '../../calls/options/size.ts';
 import { refuseUnknownOptions } from '../../calls/options/unknown-options.ts';
 import type { QuotaAdministration, QuotaLimits, QuotaUsage } from './usage.ts';
-import { addressesOf } from '../../core/routing/addresses.ts';
+import { Partition } from '../../partitions/partition.ts';
+import { inHeirs } from '../../partitions/walk.ts';
 
 const POLL_MS_MAX = 50;
 const LIMIT_MAX = 2 ** 48;
@@ -105,16 +105,12 @@ async function askGroups(
   options: ClusterOptions,
 ): Promise<Answer[]> {
   const query = { type: 'quota-use', key: NO_KEY, epoch: layout.epoch, isExact } as const;
-  const ask = async (address: GroupAddress): Promise<Answer> => {
-    const { reply } = await context.submit(query, options, undefined, address);
-    if (reply.type !== 'quota-use') throw unexpected(reply);
-    return reply.uses;
-  };
+  const ask = async (partition: Partition) => (await partition.ask(context, query, 'quota-use', options)).uses;
   const unlessSilent = (error: unknown): Answer[] => {
     if (error instanceof KvorumError && error.retryable && error.code !== 'cancelled') return [undefined];
     throw error;
   };
-  return (await Promise.all(addressesOf(layout).map((address) => inHeirs(address, ask).catch(unlessSilent)))).flat();
+  return (await Promise.all(Partition.all(layout).map((each) => inHeirs(each, ask).catch(unlessSilent)))).flat();
 }
 
 function usageOf(quota: Quota, answers: readonly Answer[]): QuotaUsage {

@@ -6,7 +6,6 @@
  * hears of it.
  */
 import type { LeaseId } from '@kvorum/common';
-import type { GroupAddress } from '@kvorum/common/internal';
 import type { KeptLease } from '../../core/index.ts';
 import { LeaseEngine } from '../../core/index.ts';
 import { clientClosed, withOutcome } from '../../core/steps/errors.ts';
@@ -48,7 +47,9 @@ export class LeaseContext {
     this.#inUse = parent ? parent.#inUse : new Set();
     this.#renewers = parent ? parent.#renewers : new WeakMap();
     if (parent !== undefined) return;
-    client.prepareLease = (id, address, options) => this.#attach(id, address, options);
+    client.prepareLease = async (id, address, options) => {
+      if (!this.engine.isAttached(id, address.group)) await this.request(options, this.engine.attach(id, address));
+    };
     client.onClose(() => this.#close());
   }
 
@@ -134,11 +135,6 @@ export class LeaseContext {
       this.engine.revoke(id, timeoutMs, done);
       return (reason) => done(withOutcome(reason, 'unknown'));
     });
-  }
-
-  async #attach(id: LeaseId, address: GroupAddress, options: RequestOptions): Promise<void> {
-    if (this.engine.isAttached(id, address.group)) return;
-    await this.request(options, this.engine.attach(id, address));
   }
 
   /** Returns no promise if there is nothing to revoke, so that such a client closes at once. */

@@ -34,7 +34,7 @@ export type RequestCore = Pick<ClientCore, 'submit' | 'cancel' | 'whenReady' | '
 /** The requests in flight to one of twelve partitions. */
 export const REQUESTS_PER_GROUP_MAX = 512;
 
-type Reply = CommandResult | Exclude<OperationResult, { type: 'result' }>;
+export type Reply = CommandResult | Exclude<OperationResult, { type: 'result' }>;
 export type ReplyOf<Type> = Extract<Reply, { type: Type }>;
 
 export interface Submitted {

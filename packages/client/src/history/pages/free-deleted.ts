@@ -1,7 +1,6 @@
 /** Frees the pages of deleted collections without waiting for a gateway, before a purge or a restore. Stateless. */
 import type { KeyRange } from '@kvorum/common';
 import { bytesToMapKey, defaultLimits, equalBytes, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
-import type { GroupAddress } from '@kvorum/common/internal';
 import {
   attachmentIdOf,
   decodeRetention,
@@ -17,6 +16,7 @@ import { countKeys } from '../../keys/reads/range-reads.ts';
 import type { Scanned } from '../../keys/reads/scan.ts';
 import { PageStore } from './page-store.ts';
 import { wholeScope } from '../../calls/client-scope.ts';
+import { Partition } from '../../partitions/partition.ts';
 
 const OWNER_RECORDS = keysWith(mapKeyToBytes(hiddenKinds.owner));
 const CONCURRENCY = 64;
@@ -25,12 +25,12 @@ const ATTEMPTS_MAX = 8;
 /** Frees the pages that once belonged to a key of the range, or to any key. */
 export async function freeDeleted(context: ClientContext, options: CallOptions, range?: KeyRange): Promise<void> {
   const store = new PageStore(context, options);
-  for (const address of await context.dataGroups(options)) {
+  for (const partition of Partition.all(await context.ready(options))) {
     // A gateway may turn an owner record into a retention record meanwhile, so those come second.
-    await settleAll(store, address, OWNER_RECORDS, async (record) => {
-      return !isIn(range, record.value) || freeIfUnlinked(store, address, record);
+    await settleAll(store, partition, OWNER_RECORDS, async (record) => {
+      return !isIn(range, record.value) || freeIfUnlinked(store, partition, record);
     });
-    await settleAll(store, address, RETENTION_RECORDS, async (record) => {
+    await settleAll(store, partition, RETENTION_RECORDS, async (record) => {
       const retention = decodeRetention(record);
       return !isIn(range, retention.owner) || store.endRetention(retention);
     });
@@ -50,7 +50,7 @@ type StoredRecord = Pick<Scanned, 'key' | 'version'> & { readonly value: Uint8Ar
 /** Calls `settle` for each record, and again with the record's new state while it returns false. */
 async function settleAll(
   store: PageStore,
-  address: GroupAddress,
+  partition: Partition,
   range: KeyRange,
   settle: (record: StoredRecord) => Promise<boolean>,
 ): Promise<void> {
@@ -65,14 +65,14 @@ async function settleAll(
     throw new KvorumError('conflict', 'a deleted Redis collection keeps changing');
   }
   const batch: Scanned[] = [];
-  for await (const record of store.scanIn(address, range)) {
+  for await (const record of store.scanIn(partition, range)) {
     batch.push(record);
     if (batch.length === CONCURRENCY) await Promise.all(batch.splice(0).map(settleOne));
   }
   await Promise.all(batch.map(settleOne));
 }
 
-async function freeIfUnlinked(store: PageStore, address: GroupAddress, record: StoredRecord): Promise<boolean> {
+async function freeIfUnlinked(store: PageStore, partition: Partition, record: StoredRecord): Promise<boolean> {
   const { key, value: owner } = record;
   const id = attachmentIdOf(key);
   // Malformed records are left to the gateways.
@@ -80,7 +80,7 @@ async function freeIfUnlinked(store: PageStore, address: GroupAddress, record: S
   if (keyValueProblem(owner, 0, defaultLimits) !== undefined) return true;
   // A restore may write pages before their key.
   const isLinked = async () => linkOf((await store.get(owner))?.value ?? new Uint8Array()) === id;
-  if ((await isLinked()) || (await store.isRestoring(address))) return true;
+  if ((await isLinked()) || (await store.isRestoring(partition))) return true;
   // Whatever links to the pages again writes their head. The owner may change too often for a check of its version.
   const head = keyOfId('attachment', id);
   const version = (await store.get(head))?.version ?? 0;

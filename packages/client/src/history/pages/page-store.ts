@@ -1,10 +1,8 @@
 /** Reads and frees the pages of large collections, for gateways, purges, restores and reverts. Stateless. */
-import type { KeyRange, TransactionOperation, Versioned } from '@kvorum/common';
+import type { KeyRange, ScanDetail, TransactionOperation, Versioned } from '@kvorum/common';
 import { keysWith } from '@kvorum/common';
-import type { GroupAddress, KeyVersion, RetentionRecord } from '@kvorum/common/internal';
+import type { KeyVersion, RetentionRecord } from '@kvorum/common/internal';
 import { ATTACHMENT_ID_BYTES, keyOfId, linkOf, retentionKeyOf } from '@kvorum/common/internal';
-import { inHeirs } from '../../calls/across-splits.ts';
-import { addressOfKey } from '../../core/routing/addresses.ts';
 import { RestoreMarkers } from '../../cluster/restore-markers.ts';
 import { resultIn, unexpected } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
@@ -13,6 +11,8 @@ import { sourceOf } from '../../keys/reads/range-reads.ts';
 import type { Scanned } from '../../keys/reads/scan.ts';
 import { scanGroups } from '../../keys/reads/scan.ts';
 import { atomicCommand, commit } from '../../keys/writes/commit.ts';
+import { Partition } from '../../partitions/partition.ts';
+import { inHeirs } from '../../partitions/walk.ts';
 
 /** The size of the pages that one transaction frees. Each counts `PAGE_COST_BYTES` more, which bounds their number. */
 const FREED_BYTES_MAX = 1024 * 1024;
@@ -41,15 +41,20 @@ export class PageStore {
     return (reply.found?.expiresInMs ?? reply.found?.lease) !== undefined;
   }
 
-  async *scanIn(address: GroupAddress, range: KeyRange): AsyncGenerator<Scanned, void, undefined> {
+  async *scanIn(
+    partition: Partition,
+    range: KeyRange,
+    detail: ScanDetail = 'values',
+    limit = Infinity,
+  ): AsyncGenerator<Scanned, void, undefined> {
     const { ask } = await sourceOf(this.#context, this.#options);
-    yield* scanGroups([address], ask, { range, reverse: false, limit: Infinity }, 'values');
+    yield* scanGroups([partition], ask, { range, reverse: false, limit }, detail);
   }
 
   /** The entries under a prefix that contains a whole routing tag, and so lies in one group. */
   async *scanTagged(prefix: Uint8Array): AsyncGenerator<Scanned, void, undefined> {
     const layout = this.#context.core.layout ?? (await this.#context.ready(this.#options));
-    yield* this.scanIn(addressOfKey(layout, prefix), keysWith(prefix));
+    yield* this.scanIn(Partition.ofKey(layout, prefix), keysWith(prefix));
   }
 
   /** The attachments of a collection. The head comes first, also if it is retained. */
@@ -57,14 +62,14 @@ export class PageStore {
     return this.scanTagged(keyOfId('attachment', id));
   }
 
-  async isRestoring(address: GroupAddress): Promise<boolean> {
-    const isMarked = async (heir: GroupAddress): Promise<boolean> => {
+  async isRestoring(partition: Partition): Promise<boolean> {
+    const isMarked = async (heir: Partition): Promise<boolean> => {
       const markers = new RestoreMarkers([heir.group], async (command) =>
-        resultIn((await this.#context.submit(command, this.#options, undefined, heir)).reply),
+        resultIn(await heir.submit(this.#context, command, this.#options)),
       );
       return (await markers.read()).size > 0;
     };
-    return (await inHeirs(address, isMarked)).includes(true);
+    return (await inHeirs(partition, isMarked)).includes(true);
   }
 
   /**

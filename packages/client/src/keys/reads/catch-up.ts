@@ -10,8 +10,7 @@ import type { Seen } from '../../core/index.ts';
 import { EMPTY_PAGE, OLDER_STATE } from '../../core/routing/token-check.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
-import { addressOf } from '../../core/routing/addresses.ts';
-import { repeatAfterSplit } from '../../calls/across-splits.ts';
+import { inPartition } from '../../partitions/walk.ts';
 
 /** Resolves once the client has seen at least as much of `groups` as `after` has. */
 export async function catchUp(
@@ -26,9 +25,10 @@ export async function catchUp(
     let revision = 0;
     // Any member that has reached the revision proves it. Only the leader can prove that the group has not reached it.
     for (const freshness of [{ level: 'eventual' } as const, undefined]) {
-      const ask = async () =>
-        context.submit(EMPTY_PAGE, options, freshness, addressOf(await context.ready(options), group));
-      ({ revision } = (await repeatAfterSplit(ask)).reply.served);
+      const reply = await inPartition(context, group, options, (partition) =>
+        partition.submit(context, EMPTY_PAGE, options, freshness),
+      );
+      ({ revision } = reply.served);
       if (revision >= wanted) return;
     }
     const why = `the session token has seen revision ${wanted} of group ${group}, but the group is at revision ${revision}`;

@@ -1,8 +1,6 @@
 /** `scan`, `keys` and `count`: validates their options and reads pages from every group, or from a cluster snapshot. */
 import type { Answer, GroupId, Layout, Query, ScanDetail } from '@kvorum/common';
 import { groupOfKey } from '@kvorum/common';
-import type { GroupAddress } from '@kvorum/common/internal';
-import { splitsOf } from '@kvorum/common/internal';
 import type { OperationResult } from '../../core/index.ts';
 import type { ClusterSnapshot } from '../../core/procedures/snapshot.ts';
 import { openSnapshot } from '../../core/procedures/snapshot.ts';
@@ -25,7 +23,7 @@ import { runReads, wantsSnapshot } from './snapshot-reads.ts';
 import { omissionOf } from '../../calls/options/omit-index-keys.ts';
 import { KeyScope } from '../../calls/options/key-scope.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
-import { addressesOf, GroupSplitError } from '../../core/routing/addresses.ts';
+import { Partition } from '../../partitions/partition.ts';
 
 export async function* scanValues(
   scope: ClientScope,
@@ -57,9 +55,9 @@ export async function countKeys({ context, keyScope }: ClientScope, options: Ran
     limit: Infinity,
     omits: omissionOf(options),
   };
-  const { groups, ask, snapshot } = await sourceOf(context, options);
+  const { partitions, ask, snapshot } = await sourceOf(context, options);
   try {
-    return await countGroups(groups, ask, wanted);
+    return await countGroups(partitions, ask, wanted);
   } finally {
     snapshot?.release();
   }
@@ -77,9 +75,9 @@ async function* scan(
     limit: checkLimit(options.limit),
     omits: omissionOf(options),
   };
-  const { groups, ask, snapshot } = await sourceOf(context, options);
+  const { partitions, ask, snapshot } = await sourceOf(context, options);
   try {
-    for await (const entry of scanGroups(groups, ask, wanted, detail)) {
+    for await (const entry of scanGroups(partitions, ask, wanted, detail)) {
       // A slow consumer may take longer over the buffered pages than a cluster snapshot may stay idle.
       snapshot?.keepAlive();
       yield entry;
@@ -93,13 +91,13 @@ async function* scan(
 export type Answered<Type> = Omit<Extract<OperationResult, { type: Type }>, 'served'> & { readonly served: ServedBy };
 
 export interface Source {
-  /** The layout that `groups` are from. */
+  /** The layout that `partitions` are from. */
   readonly layout: Layout;
-  readonly groups: readonly GroupAddress[];
+  readonly partitions: readonly Partition[];
   readonly ask: AskForPage;
   /** Asks a group. `type` is that of the answer. The request keeps no process alive, and does not delay a close. */
   readonly query: <Type extends Answer['type']>(
-    address: GroupAddress,
+    partition: Partition,
     query: Query,
     type: Type,
   ) => Promise<Answered<Type>>;
@@ -112,12 +110,13 @@ export async function sourceOf(context: ClientContext, options: RangeOptions): P
   if (wantsSnapshot(options)) return snapshotSource(context, options);
   const freshness = checkLevel(options);
   const layout = context.core.layout ?? (await context.ready(options));
-  const query: Source['query'] = async (address, asked, type) => {
-    const { reply, group } = await context.submit(asked, options, freshness, address);
+  const query: Source['query'] = async (partition, asked, type) => {
+    const reply = await partition.submit(context, asked, options, freshness);
     if (reply.type !== type) throw unexpected(reply);
-    return answered(context, reply, group, options);
+    return answered(context, reply, partition.group, options);
   };
-  return { layout, groups: addressesOf(layout), ask: (address, asked) => query(address, asked, 'page'), query };
+  const ask: AskForPage = (partition, asked) => query(partition, asked, 'page');
+  return { layout, partitions: Partition.all(layout), ask, query };
 }
 
 async function snapshotSource(context: ClientContext, options: CallOptions): Promise<Source> {
@@ -128,13 +127,12 @@ async function snapshotSource(context: ClientContext, options: CallOptions): Pro
   });
   const snapshot = await runReads(context, opening, options);
   const { layout } = snapshot;
-  const query: Source['query'] = async ({ group, splits }, asked, type) => {
-    if (splits !== splitsOf(layout)) throw new GroupSplitError(layout);
+  const query: Source['query'] = async ({ group }, asked, type) => {
     const reading = snapshot.ask(group, asked, type);
     const reply = await toPromise(reading, options.signal, 'the read', context.timeoutOf(options));
     return answered(context, reply as OperationResult, group, options);
   };
-  const ask: AskForPage = (address, asked) => query(address, asked, 'page');
+  const ask: AskForPage = (partition, asked) => query(partition, asked, 'page');
   const get = async (key: Uint8Array): Promise<GetResult | undefined> => {
     const read = await toPromise(snapshot.get(key), options.signal, 'the read', context.timeoutOf(options));
     const reply = { ...read, type: 'value' } as const;
@@ -146,8 +144,8 @@ async function snapshotSource(context: ClientContext, options: CallOptions): Pro
     removeListener();
     snapshot.release();
   }
-  const groups = addressesOf(layout);
-  return { layout, groups, ask, query, snapshot: { get, keepAlive: () => snapshot.keepAlive(), release } };
+  const partitions = Partition.all(layout);
+  return { layout, partitions, ask, query, snapshot: { get, keepAlive: () => snapshot.keepAlive(), release } };
 }
 
 function answered<Type>(

@@ -4,18 +4,17 @@ import { bytesToMapKey, groupOfKey, PAGE_KEYS_MAX } from '@kvorum/common';
 import { keyAfter } from '@kvorum/common/internal';
 import type { ClientContext } from '../../calls/context.ts';
 import { sourceOf } from './range-reads.ts';
-import { repeatAfterSplit } from '../../calls/across-splits.ts';
-import { addressOf } from '../../core/routing/addresses.ts';
+import { Partition } from '../../partitions/partition.ts';
+import { walkPages } from '../../partitions/walk.ts';
 
 /**
  * Returns the current version of each of the ascending keys, or undefined for an absent one. Only their groups are
  * asked, each for the range from its first key to its last.
  */
-export function readVersions(context: ClientContext, keys: readonly Uint8Array[]): Promise<(Version | undefined)[]> {
-  return repeatAfterSplit(() => readInOneLayout(context, keys));
-}
-
-async function readInOneLayout(context: ClientContext, keys: readonly Uint8Array[]): Promise<(Version | undefined)[]> {
+export async function readVersions(
+  context: ClientContext,
+  keys: readonly Uint8Array[],
+): Promise<(Version | undefined)[]> {
   const { layout, ask } = await sourceOf(context, {});
   const versions = new Map<string, Version | undefined>();
   const ranges = new Map<GroupId, KeyRange>();
@@ -25,22 +24,14 @@ async function readInOneLayout(context: ClientContext, keys: readonly Uint8Array
     versions.set(bytesToMapKey(key), undefined);
   }
   const reads = Array.from(ranges, async ([group, { start, end }]) => {
-    let key: Uint8Array | undefined = start;
-    while (key !== undefined) {
-      const page = await ask(addressOf(layout, group), {
-        type: 'scan',
-        key,
-        end,
-        reverse: false,
-        detail: 'keys',
-        keysMax: PAGE_KEYS_MAX,
-      });
-      for (const entry of page.entries) {
-        const name = bytesToMapKey(entry.key);
-        if (versions.has(name)) versions.set(name, entry.version);
+    const pages = walkPages([Partition.of(layout, group)], (partition, key: Uint8Array = start) =>
+      ask(partition, { type: 'scan', key, end, reverse: false, detail: 'keys', keysMax: PAGE_KEYS_MAX }),
+    );
+    for await (const { entries } of pages)
+      for (const { key, version } of entries) {
+        const name = bytesToMapKey(key);
+        if (versions.has(name)) versions.set(name, version);
       }
-      key = page.next;
-    }
   });
   await Promise.all(reads);
   return [...versions.values()];

@@ -5,7 +5,7 @@
  * Invariants: the attachments of one value are those of one instant; no key is returned twice; a cluster snapshot
  * does not expire as idle while the consumer is blocked, as an export is by a slow reader.
  */
-import type { CancelTimer, KeyRange, Layout } from '@kvorum/common';
+import type { CancelTimer, KeyRange } from '@kvorum/common';
 import { equalBytes, keysWith, mapKeyToBytes, PAGE_KEYS_MAX } from '@kvorum/common';
 import { hiddenKinds, keyAfter, linkOf } from '@kvorum/common/internal';
 import { keyRange } from '../../calls/options/arguments.ts';
@@ -17,8 +17,8 @@ import { scanResultOf, sourceOf } from './range-reads.ts';
 import type { Scanned } from './scan.ts';
 import { scanGroups } from './scan.ts';
 import { withStoredText } from '../../calls/boundary/results.ts';
-import { addressOfKey } from '../../core/routing/addresses.ts';
-import { repeatAfterSplit } from '../../calls/across-splits.ts';
+import { Partition } from '../../partitions/partition.ts';
+import { inPartition } from '../../partitions/walk.ts';
 
 /** `isVoid` marks a link that owns no attachments. */
 export type WholeResult = ScanResult & { readonly isVoid?: true };
@@ -77,21 +77,21 @@ async function lastingSourceOf(context: ClientContext, options: RangeOptions): P
   return { ...source, snapshot: { ...snapshot, release } };
 }
 
-function entriesOf({ groups, ask }: Source, range: KeyRange): Entries {
-  return scanGroups(groups, ask, { range, reverse: false, limit: Infinity }, 'values');
+function entriesOf({ partitions, ask }: Source, range: KeyRange): Entries {
+  return scanGroups(partitions, ask, { range, reverse: false, limit: Infinity }, 'values');
 }
 
 async function* withAttachments(whole: WholeScan, source: Source, entry: Scanned): Entries {
-  const { context, returnedIds } = whole;
+  const { context, options, returnedIds } = whole;
   const id = entry.value && linkOf(entry.value);
   if (id === undefined) return yield entry;
   const range = keysWith(mapKeyToBytes(hiddenKinds.attachment + id));
-  const groupOfPages = () =>
-    addressOfKey(source.snapshot ? source.layout : (context.core.layout as Layout), range.start);
-  const read = ({ start: key, end }: KeyRange, keysMax: number) =>
-    repeatAfterSplit(() =>
-      source.ask(groupOfPages(), { type: 'scan', key, end, reverse: false, detail: 'values', keysMax }),
-    );
+  const pinned = source.snapshot && Partition.ofKey(source.layout, range.start);
+  const read = ({ start: key, end }: KeyRange, keysMax: number) => {
+    const ask = (partition: Partition) =>
+      source.ask(partition, { type: 'scan', key, end, reverse: false, detail: 'values', keysMax });
+    return pinned ? ask(pinned) : inPartition(context, range.start, options, ask);
+  };
   const first = await unlessForeign(read(range, source.snapshot === undefined ? PAGE_KEYS_MAX : 1));
   const records = first && (await unlessForeign(read(keysWith(mapKeyToBytes(hiddenKinds.owner + id)), 1)));
   if (first === undefined || records === undefined)
@@ -111,7 +111,7 @@ async function* withAttachments(whole: WholeScan, source: Source, entry: Scanned
   returnedIds.add(id);
   yield entry;
   for (const each of entries) yield { ...each, served };
-  if (next !== undefined) yield* entriesOf({ ...source, groups: [groupOfPages()] }, { start: next, end: range.end });
+  if (pinned && next) yield* entriesOf({ ...source, partitions: [pinned] }, { start: next, end: range.end });
   yield { ...owner, served };
 }
 

@@ -2,22 +2,20 @@
  * Sends `atomic` commands. Every transaction, and every write with a TTL, lease or guard, goes through `commit`.
  *
  * Invariant: a command that names a lease is sent only after the lease was prepared for the group of each key that gets
- * it, and only with the splits for which it was prepared.
+ * it, and only in the layout for which it was prepared.
  */
 import type {
   AtomicCommand,
   Committed,
+  Layout,
   LeaseId,
   Rejected,
   TransactionCheck,
   TransactionOperation,
 } from '@kvorum/common';
 import { drawLeaseId, KvorumError, withIdempotency } from '@kvorum/common';
-import type { GroupAddress } from '@kvorum/common/internal';
 import { admissionProblem, homeKey } from '../../core/data-path/admission.ts';
-import { addressOfKey } from '../../core/routing/addresses.ts';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
-import { repeatAfterSplit } from '../../calls/across-splits.ts';
 import { badRequest, checkSignal } from '../../calls/options/arguments.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions, GuardOptions, ServedBy } from '../../calls/key-value.ts';
@@ -27,6 +25,8 @@ import { idempotencyOf } from './idempotency-key.ts';
 import { guardOf } from './write-options.ts';
 import { KeyScope } from '../../calls/options/key-scope.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
+import { Partition } from '../../partitions/partition.ts';
+import { inOneLayout } from '../../partitions/walk.ts';
 
 export type Verdict = Committed | Rejected;
 
@@ -73,8 +73,8 @@ export function commit<Result>(
     return convert(result, served);
   };
   const idempotency = idempotencyOf(options, command, keyScope);
-  const send = (sent: AtomicCommand, rest: CallOptions, address?: GroupAddress): Promise<Result> =>
-    context.call(() => withIdempotency(sent, idempotency), rest, convertReply, undefined, undefined, address);
+  const send = (sent: AtomicCommand, rest: CallOptions, home?: Partition): Promise<Result> =>
+    context.call(() => withIdempotency(sent, idempotency), rest, convertReply, undefined, undefined, home?.address);
   return command.operations.some(hasLease)
     ? sendWithLeases(context, command, options, idempotency !== undefined, send)
     : send(command, options);
@@ -95,14 +95,14 @@ async function sendWithLeases<Result>(
   command: AtomicCommand,
   options: CallOptions,
   isIdempotent: boolean,
-  send: (sent: AtomicCommand, rest: CallOptions, address?: GroupAddress) => Promise<Result>,
+  send: (sent: AtomicCommand, rest: CallOptions, home?: Partition) => Promise<Result>,
 ): Promise<Result> {
   const signal = checkSignal(options);
   const deadlineMs = context.clock.monotonicMs() + context.timeoutOf(options);
   const rest = (): CallOptions => ({ signal, timeoutMs: Math.max(1, deadlineMs - context.clock.monotonicMs()) });
-  return repeatAfterSplit(() =>
-    prepareLeases(context, command, rest).then(
-      (address) => send(command, { ...rest(), onServed: options.onServed }, address),
+  return inOneLayout(context, rest(), (layout) =>
+    prepareLeases(context, layout, command, rest).then(
+      () => send(command, { ...rest(), onServed: options.onServed }, Partition.ofKey(layout, homeKey(command))),
       (error: unknown) => {
         if (!isIdempotent || !(error instanceof KvorumError) || error.code !== 'lease-expired') throw error;
         // An earlier request with this key may have committed while the lease existed.
@@ -130,22 +130,21 @@ function leaseOf(operation: TransactionOperation): LeaseId | undefined {
   return 'expiry' in operation && operation.expiry.type === 'lease' ? operation.expiry.lease : undefined;
 }
 
-/** Returns the command's address in the layout for which its leases are prepared. `rest` gives the time left. */
+/** Prepares the command's leases for the groups of its keys. `rest` gives the time left. */
 async function prepareLeases(
   context: ClientContext,
+  layout: Layout,
   command: AtomicCommand,
   rest: () => CallOptions,
-): Promise<GroupAddress> {
-  const layout = context.core.layout ?? (await context.ready(rest()));
+): Promise<void> {
   // A command that will be refused must not extend a lease to another group.
   const problem = admissionProblem({ operation: command, address: undefined }, layout);
   if (problem !== undefined) throw new KvorumError(problem.code, problem.message);
   const parts = new Map<string, Promise<unknown>>();
   for (const operation of command.operations) {
-    const [lease, address] = [leaseOf(operation), addressOfKey(layout, operation.key)];
-    if (lease !== undefined && !parts.has(`${lease} ${address.group}`))
-      parts.set(`${lease} ${address.group}`, context.prepareLease(lease, address, rest()));
+    const [lease, { group, address }] = [leaseOf(operation), Partition.ofKey(layout, operation.key)];
+    if (lease !== undefined && !parts.has(`${lease} ${group}`))
+      parts.set(`${lease} ${group}`, context.prepareLease(lease, address, rest()));
   }
   await Promise.all(parts.values()).catch(throwAsNotApplied);
-  return addressOfKey(layout, homeKey(command));
 }

@@ -7,9 +7,8 @@
  *
  * Invariant: when the call settles, no batch is in flight, so the count that it reports is final.
  */
-import type { KeyRange, Page, RangeDeleted } from '@kvorum/common';
+import type { KeyRange, RangeDeleted } from '@kvorum/common';
 import { DELETE_RANGE_KEYS_MAX, groupsOfPrefix, keysWith, KvorumError } from '@kvorum/common';
-import type { GroupAddress } from '@kvorum/common/internal';
 import { hasWholeTag, pagesIn, runFor, runPagesOf } from '@kvorum/common/internal';
 import { badArgument, badRequest, rangeBytes } from '../../calls/options/arguments.ts';
 import type { ClientContext } from '../../calls/context.ts';
@@ -17,12 +16,13 @@ import type { Bytes, CallOptions } from '../../calls/key-value.ts';
 import { resultIn, unexpected } from '../../calls/boundary/results.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from './prefix-deletion.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
-import { addressesOf, heirsAfter } from '../../core/routing/addresses.ts';
+import { Partition } from '../../partitions/partition.ts';
+import { walkPages } from '../../partitions/walk.ts';
 
 const GROUPS_AT_ONCE = 8;
 
-/** A range of one group's keys. */
-type Stretch = KeyRange & { readonly address: GroupAddress };
+/** A range of one partition's keys that a single command can delete. */
+type Batch = KeyRange & { readonly partition: Partition };
 
 export async function deletePrefix(
   { context, keyScope }: ClientScope,
@@ -37,7 +37,7 @@ export async function deletePrefix(
     throw badArgument('onProgress must be a function', onProgress);
 
   const layout = context.core.layout ?? (await context.ready(options));
-  const queue = addressesOf(layout, groupsOfPrefix(layout, range.start)).map((address) => ({ address, ...range }));
+  const queue = Partition.all(layout, groupsOfPrefix(layout, range.start));
   // The keys of one tag go in order under any layout. Without runs, every other request of a group is a scan.
   const batchesAtOnce = hasWholeTag(layout, range.start) ? 1 : Math.ceil(runPagesOf(layout) / 2);
   const errors: unknown[] = [];
@@ -46,39 +46,25 @@ export async function deletePrefix(
   /** Runs the work on `count` workers, and waits for all of them. */
   const onWorkers = (count: number, work: () => Promise<void>) =>
     Promise.all(Array.from({ length: count }, () => work().catch((error: unknown) => errors.push(error))));
-  /** After a split, the heirs take over the stretch. Throws any other error. */
-  const passToHeirs = (error: unknown, stretch: Stretch): undefined => {
-    for (const address of heirsAfter(error, stretch.address)) queue.push({ ...stretch, address });
-  };
-  const deleteBatch = async (batch: Stretch): Promise<void> => {
-    for (let rest: Stretch | undefined = batch; rest !== undefined && errors.length === 0;) {
-      const result: RangeDeleted | undefined = await deleteRange(context, rest, options).catch((error: unknown) =>
-        passToHeirs(error, rest as Stretch),
-      );
-      if (result === undefined) return;
-      deleted += result.count;
-      if (result.count > 0) onProgress?.(deleted);
-      rest = result.next && { ...rest, start: result.next };
+  const deleteBatch = async (batch: Batch): Promise<void> => {
+    for await (const { count } of deleteRange(context, batch, options)) {
+      deleted += count;
+      if (count > 0) onProgress?.(deleted);
+      if (errors.length > 0) return;
     }
   };
-  async function* batchesIn(stretch: Stretch): AsyncGenerator<Stretch, void, undefined> {
-    for (let rest: Stretch | undefined = stretch; rest !== undefined && errors.length === 0;) {
-      const pages: Page[] | undefined = await measure(context, rest, options).catch((error: unknown) =>
-        passToHeirs(error, rest as Stretch),
-      );
-      if (pages === undefined) return;
-      for (const { count, next } of pages) {
-        if (count > 0) yield { ...(rest as Stretch), end: next ?? stretch.end };
-        rest = next && { ...stretch, start: next };
-      }
+  async function* batchesIn(partition: Partition): AsyncGenerator<Batch, void, undefined> {
+    for await (const { batches } of measure(context, partition, range, options)) {
+      yield* batches;
+      if (errors.length > 0) return;
     }
   }
 
   await onWorkers(GROUPS_AT_ONCE, async () => {
-    for (let stretch = queue.shift(); stretch !== undefined; stretch = queue.shift()) {
-      const batches = batchesIn(stretch);
+    for (let partition = queue.shift(); partition !== undefined && errors.length === 0; partition = queue.shift()) {
+      const batches = batchesIn(partition);
       await onWorkers(batchesAtOnce, async () => {
-        for await (const batch of batches) await deleteBatch(batch);
+        for await (const batch of batches) if (errors.length === 0) await deleteBatch(batch);
       });
     }
   });
@@ -86,29 +72,32 @@ export async function deletePrefix(
   return { deleted };
 }
 
-/** Returns consecutive pages from the start of the stretch. Each of them counts the keys of one batch. */
-async function measure(
+/** Yields the batches of each reply. Each of its pages counts the keys of one batch. */
+function measure(
   context: ClientContext,
-  { address, start, end }: Stretch,
+  first: Partition,
+  { start, end }: KeyRange,
   options: CallOptions,
-): Promise<Page[]> {
-  const keysMax = DELETE_RANGE_KEYS_MAX;
-  const scan = { type: 'scan', key: start, end, reverse: false, detail: 'count', keysMax, run: runFor() } as const;
-  const { reply } = await context.submit(scan, options, undefined, address);
-  if (reply.type !== 'page') throw unexpected(reply);
-  return pagesIn(reply);
+): AsyncIterable<{ readonly batches: Batch[] }> {
+  return walkPages([first], async (partition, key: Uint8Array = start) => {
+    const keysMax = DELETE_RANGE_KEYS_MAX;
+    const scan = { type: 'scan', key, end, reverse: false, detail: 'count', keysMax, run: runFor() } as const;
+    const pages = pagesIn(await partition.ask(context, scan, 'page', options));
+    const batches = pages.flatMap(({ count, next }, at) =>
+      count === 0 ? [] : { partition, start: pages[at - 1]?.next ?? key, end: next ?? end },
+    );
+    return { batches, next: pages.at(-1)?.next };
+  });
 }
 
-async function deleteRange(
-  context: ClientContext,
-  { address, start, end }: Stretch,
-  options: CallOptions,
-): Promise<RangeDeleted> {
-  const { reply } = await context.submit({ type: 'delete-range', key: start, end }, options, undefined, address);
-  const result = resultIn(reply);
-  if (result.type !== 'range-deleted') throw unexpected(result);
-  context.servedBy(reply, address.group, options);
-  return result;
+function deleteRange(context: ClientContext, batch: Batch, options: CallOptions): AsyncIterable<RangeDeleted> {
+  return walkPages([batch.partition], async (partition, key: Uint8Array = batch.start) => {
+    const reply = await partition.submit(context, { type: 'delete-range', key, end: batch.end }, options);
+    const result = resultIn(reply);
+    if (result.type !== 'range-deleted') throw unexpected(result);
+    context.servedBy(reply, partition.group, options);
+    return result;
+  });
 }
 
 /** The first error, with the progress so far. An exception of the caller's own callback passes unchanged. */

@@ -1,7 +1,6 @@
 /** Finds the record that has a value in a unique index. Stateless. */
 import type { BucketResult } from '../buckets/buckets.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
-import { repeatAfterSplit } from '../../calls/across-splits.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions } from '../../calls/key-value.ts';
 import { badRequest } from '../../calls/options/arguments.ts';
@@ -25,33 +24,30 @@ export function findHolder<Output>(
   onRead?: OnRead,
 ): Promise<Holder<Output>> {
   const wants = (key: string): boolean => key === entryKey;
-  return repeatAfterSplit(async () => holderOf(await LookUp.open(context, index, wants, options, onRead), entryKey));
+  const open = () => LookUp.open(context, index, wants, options, onRead);
+  return LookUp.use(open, (lookUp) => holderOf(lookUp, entryKey));
 }
 
-/** A confirmed entry needs no settling, because its record is the value's first holder. Closes the look-up. */
+/** A confirmed entry needs no settling, because its record is the value's first holder. */
 async function holderOf<Output>(lookUp: LookUp<Output>, entryKey: string): Promise<Holder<Output>> {
-  try {
-    let named = await followEntry(lookUp, entryKey);
-    if (isValid(named)) {
-      await lookUp.checkBuilt();
-      return named;
-    }
-    if (!(await lookUp.catchUp())) named = await followEntry(lookUp, entryKey);
-    while (!isValid(named)) {
-      const candidates = lookUp.takeCandidates();
-      if (candidates.length === 0) break;
-      if (named === undefined) lookUp.reportMissingEntries(candidates);
-      const marked = await Promise.all(candidates.map((candidate) => follow(lookUp, candidate)));
-      // A repair gives the entry to the oldest record. If none has the value any more, it may have moved to another.
-      named =
-        marked.filter(isValid).sort((a, b) => a.version - b.version)[0] ??
-        (await followEntry(lookUp, entryKey)) ??
-        marked.find((each) => each !== undefined);
-    }
+  let named = await followEntry(lookUp, entryKey);
+  if (isValid(named)) {
+    await lookUp.checkBuilt();
     return named;
-  } finally {
-    lookUp.close();
   }
+  if (!(await lookUp.catchUp())) named = await followEntry(lookUp, entryKey);
+  while (!isValid(named)) {
+    const candidates = lookUp.takeCandidates();
+    if (candidates.length === 0) break;
+    if (named === undefined) lookUp.reportMissingEntries(candidates);
+    const marked = await Promise.all(candidates.map((candidate) => follow(lookUp, candidate)));
+    // A repair gives the entry to the oldest record. If none has the value any more, it may have moved to another.
+    named =
+      marked.filter(isValid).sort((a, b) => a.version - b.version)[0] ??
+      (await followEntry(lookUp, entryKey)) ??
+      marked.find((each) => each !== undefined);
+  }
+  return named;
 }
 
 /** A stale entry proves that its record lacks the value only if the entry is unchanged after the record was read. */

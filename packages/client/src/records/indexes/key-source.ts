@@ -4,7 +4,6 @@ import type { Answer, GroupId, KeyLifetime, Layout, Query, ScanDetail, Versioned
 import { groupsOfPrefix } from '@kvorum/common';
 import { isIndexKey } from '@kvorum/common/internal';
 import type { BucketFormat } from '../buckets/bucket-format.ts';
-import { repeatAfterSplit } from '../../calls/across-splits.ts';
 import { storedResult, textDecoder, unexpected } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions, GetManyOptions, ServedBy } from '../../calls/key-value.ts';
@@ -12,7 +11,8 @@ import { keyBytes, keyRange } from '../../calls/options/arguments.ts';
 import type { Answered, Source } from '../../keys/reads/range-reads.ts';
 import { sourceOf } from '../../keys/reads/range-reads.ts';
 import { countWithTtls, scanGroups } from '../../keys/reads/scan.ts';
-import { addressesOf, addressOf } from '../../core/routing/addresses.ts';
+import { Partition } from '../../partitions/partition.ts';
+import { repeatAfterSplit } from '../../partitions/walk.ts';
 
 export interface Found extends Versioned {
   readonly served: ServedBy;
@@ -69,7 +69,7 @@ export class KeySource {
 
   /** Asks a group of `layout`. `type` is that of the answer. Unlike `get`, it keeps no process alive. */
   query<Type extends Answer['type']>(group: GroupId, query: Query, type: Type): Promise<Answered<Type>> {
-    return this.#source.query(addressOf(this.layout, group), query, type);
+    return this.#source.query(Partition.of(this.layout, group), query, type);
   }
 
   /** Omits the keys that are not text, which no bucket can name. With the detail `keys`, the values are empty. */
@@ -77,7 +77,7 @@ export class KeySource {
     const { reverse = false, likelyKeys, prefix = '' } = wanted;
     const groups = groupsOfPrefix(this.layout, Buffer.from(prefix));
     const entries = scanGroups(
-      addressesOf(this.layout, groups),
+      Partition.all(this.layout, groups),
       this.#source.ask,
       { range: keyRange(wanted), reverse, limit: Infinity, likelyKeys },
       detail,
@@ -99,7 +99,11 @@ export class KeySource {
   /** False if no key with this prefix has a TTL or a lease. */
   async mayExpire(prefix: string): Promise<boolean> {
     const answers = groupsOfPrefix(this.layout, Buffer.from(prefix)).map(async (group) => {
-      for await (const { ttls } of countWithTtls(addressOf(this.layout, group), this.#source.ask, keyRange({ prefix })))
+      for await (const { ttls } of countWithTtls(
+        Partition.of(this.layout, group),
+        this.#source.ask,
+        keyRange({ prefix }),
+      ))
         if (ttls?.count !== 0) return true;
       return false;
     });

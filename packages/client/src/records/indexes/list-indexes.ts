@@ -4,6 +4,7 @@ import { NO_KEY } from '@kvorum/common';
 import type { IndexListAnswer, IndexListQuery } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
 import { hasLog } from '../../core/data-path/admission.ts';
+import { pagesFrom } from '../../partitions/walk.ts';
 
 export type ListedIndex = IndexListAnswer['indexes'][number] & { readonly group: GroupId };
 
@@ -15,11 +16,9 @@ export async function listIndexes(
   if (layout === undefined || !hasLog(layout)) return [];
   const listIn = async (group: GroupId): Promise<ListedIndex[]> => {
     const listed: ListedIndex[] = [];
-    for (let key: Uint8Array | undefined = NO_KEY; key !== undefined;) {
-      const { indexes, next } = (await ask(group, { type: 'index-list', key })) as IndexListAnswer;
+    const read = (key: Uint8Array) => ask(group, { type: 'index-list', key }) as Promise<IndexListAnswer>;
+    for await (const { indexes } of pagesFrom(NO_KEY, read))
       for (const index of indexes) listed.push({ ...index, group });
-      key = next;
-    }
     return listed;
   };
   return (await Promise.all(dataGroups(layout).map(listIn))).flat();

@@ -37,6 +37,7 @@ import { Settled } from './settled.ts';
 import type { Settler } from './settler.ts';
 import { settlerOf } from './settler.ts';
 import type { Located, StoredIndex } from './stored-index.ts';
+import { repeatAfterSplit } from '../../partitions/walk.ts';
 
 /** An entry or a candidate: a reason to read a record. */
 export interface Lead {
@@ -85,6 +86,21 @@ export class LookUp<Output> {
     // The settler forgets a repaired record, so what it knows must not be newer than the state that the call reads.
     const known = mayLagBehindClient(options) ? Settled.NOTHING : settlerOf(context, index).known;
     return new LookUp(await KeySource.open(context, options), index, wants, known, onRead);
+  }
+
+  /** Runs the work with a new look-up, and again with another one if a split has outdated its groups. */
+  static use<Output, Result>(
+    open: () => Promise<LookUp<Output>>,
+    work: (lookUp: LookUp<Output>) => Promise<Result>,
+  ): Promise<Result> {
+    return repeatAfterSplit(async () => {
+      const lookUp = await open();
+      try {
+        return await work(lookUp);
+      } finally {
+        lookUp.close();
+      }
+    });
   }
 
   private constructor(source: KeySource, index: StoredIndex<Output>, wants: Wants, known: Settled, onRead?: OnRead) {

@@ -5,7 +5,6 @@
  * any other index, the writer must scan the bucket.
  */
 import { groupOfKey } from '@kvorum/common';
-import { repeatAfterSplit } from '../../calls/across-splits.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { BucketIndexes } from './bucket-indexes.ts';
 import { KeySource } from './key-source.ts';
@@ -39,7 +38,8 @@ export async function prepareToAdd(
 ): Promise<PossibleHolders> {
   const { context, options } = source;
   const mustSettle = index.isUnique && entryKeys.size > 0;
-  const settled = mustSettle ? await repeatAfterSplit(() => settle(source, index, entryKeys)) : undefined;
+  const open = () => LookUp.open(context, index, (entryKey) => entryKeys.has(entryKey), options);
+  const settled = mustSettle ? await LookUp.use(open, (lookUp) => settle(lookUp, entryKeys)) : undefined;
   const inBuiltIndex: PossibleHolders = (entryKey) => settled?.holders.get(entryKey) ?? [];
   // Only a built index is verified.
   if (settled?.isVerified ?? (await KeySource.use(context, options, (fresh) => isVerifiedAtMarker(fresh, index))))
@@ -59,17 +59,12 @@ async function isVerifiedAtMarker(source: KeySource, index: StoredIndex): Promis
 }
 
 /** The entries are read like those of a look-up, because a record may pass from its mark to its entry and back. */
-async function settle(source: KeySource, index: StoredIndex, entryKeys: ReadonlySet<string>): Promise<Search> {
-  const lookUp = await LookUp.open(source.context, index, (entryKey) => entryKeys.has(entryKey), source.options);
-  try {
-    const first = readEntries(lookUp, [...entryKeys]);
-    const entries = await ((await lookUp.catchUpDuring(first)) ? first : readEntries(lookUp, [...entryKeys]));
-    const holders = new Map(Array.from(entryKeys, (entryKey): [string, string[]] => [entryKey, []]));
-    for (const lead of [...entries, ...lookUp.takeCandidates()]) holders.get(lead.entryKey)?.push(lead.key);
-    return { isVerified: lookUp.isVerified, holders };
-  } finally {
-    lookUp.close();
-  }
+async function settle(lookUp: LookUp<unknown>, entryKeys: ReadonlySet<string>): Promise<Search> {
+  const first = readEntries(lookUp, [...entryKeys]);
+  const entries = await ((await lookUp.catchUpDuring(first)) ? first : readEntries(lookUp, [...entryKeys]));
+  const holders = new Map(Array.from(entryKeys, (entryKey): [string, string[]] => [entryKey, []]));
+  for (const lead of [...entries, ...lookUp.takeCandidates()]) holders.get(lead.entryKey)?.push(lead.key);
+  return { isVerified: lookUp.isVerified, holders };
 }
 
 async function readEntries(lookUp: LookUp<unknown>, entryKeys: readonly string[]): Promise<Lead[]> {

@@ -13,11 +13,10 @@ import type {
   IndexUnregisterCommand,
 } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
-import { resultIn, unexpected } from '../../calls/boundary/results.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { KeySource } from './key-source.ts';
 import type { StoredIndex } from './stored-index.ts';
-import { addressOf } from '../../core/routing/addresses.ts';
+import { Partition } from '../../partitions/partition.ts';
 
 /** The state of an index in every partition. */
 export type Registration = ReadonlyMap<GroupId, IndexState>;
@@ -71,16 +70,14 @@ export async function unregister(source: KeySource, marker: string): Promise<voi
 }
 
 /** Reads a page of a partition's marks above the sequence number `after`. */
-export async function readMarks(
+export function readMarks(
   { context, layout, options }: KeySource,
   { marker }: StoredIndex,
   group: GroupId,
   after: number,
 ): Promise<IndexMarksAnswer> {
   const query = { type: 'index-marks', key: keyBytes(marker), after } as const;
-  const { reply } = await context.submit(query, options, undefined, addressOf(layout, group));
-  if (reply.type !== 'index-marks') throw unexpected(reply);
-  return reply;
+  return Partition.of(layout, group).ask(context, query, 'index-marks', options);
 }
 
 export async function readState(
@@ -104,9 +101,7 @@ async function send(
   command: IndexRegisterCommand | IndexUnregisterCommand,
   group: GroupId,
 ): Promise<IndexState | undefined> {
-  const result = resultIn((await context.submit(command, options, undefined, addressOf(layout, group))).reply);
-  if (result.type !== 'index-registered') throw unexpected(result);
-  return result.state;
+  return (await Partition.of(layout, group).ask(context, command, 'index-registered', options)).state;
 }
 
 /** A partition whose nodes are out of memory refuses the command. */

@@ -20,7 +20,8 @@ import { warnOfDuplicate } from './index-warnings.ts';
 import type { Lead } from './look-up.ts';
 import { leadOf, LookUp } from './look-up.ts';
 import type { StoredIndex } from './stored-index.ts';
-import { addressesOf, GroupSplitError } from '../../core/routing/addresses.ts';
+import { Partition } from '../../partitions/partition.ts';
+import { resumeAfterSplit } from '../../partitions/walk.ts';
 
 /** The most records that a scan reads at once. */
 const READS_AT_ONCE = 64;
@@ -50,14 +51,15 @@ interface Ranked<Output> extends Omit<Match<Output>, 'cursor'> {
 }
 
 /** A look-up knows the marks of its own groups only, so after a split a new one continues behind the last match. */
-export async function* scanIndex<Output>(
+export function scanIndex<Output>(
   context: ClientContext,
   index: StoredIndex<Output>,
   scan: IndexScan,
   options: GetManyOptions,
 ): AsyncGenerator<Match<Output>, void, undefined> {
   const yielded = new Set<string>();
-  for (let { cursor } = scan; ;) {
+  let { cursor } = scan;
+  return resumeAfterSplit(async function* () {
     const span = intersection(scan.span, spanAfter(cursor, scan.reverse === true));
     const positions = positionsIn(index, span);
     const lookUp = await LookUp.open(context, index, (_, position) => includes(positions, position), options);
@@ -76,13 +78,10 @@ export async function* scanIndex<Output>(
           yield match;
         }
       }
-      return;
-    } catch (error) {
-      if (!(error instanceof GroupSplitError) || options.snapshot === true) throw error;
     } finally {
       lookUp.close();
     }
-  }
+  });
 }
 
 /** A span of a unique index may begin among the duplicates of one position. */
@@ -97,7 +96,7 @@ async function* leadsIn(
   { reverse = false, likelyMatches = Infinity, isCount = false }: IndexScan,
 ): AsyncGenerator<Lead, void, undefined> {
   const { index } = lookUp;
-  const groups = addressesOf(lookUp.source.layout, lookUp.groups);
+  const partitions = Partition.all(lookUp.source.layout, lookUp.groups);
   const range = keyRange({
     from: index.marker + from.slice(0, HEAD_LENGTH),
     to: index.marker + (to.length > HEAD_LENGTH ? to.slice(0, HEAD_LENGTH) + HIGHEST : to),
@@ -105,7 +104,7 @@ async function* leadsIn(
   const ask: AskForPage<IndexEntry> = ({ group }, query) => lookUp.page(group, query, isCount ? 'listed' : 'records');
   // The scan may meet the entry of its cursor, and a batch ends only when the lead after it is known.
   const start = () =>
-    scanGroups(groups, ask, { range, reverse, limit: Infinity, likelyKeys: likelyMatches + 2 }, 'values');
+    scanGroups(partitions, ask, { range, reverse, limit: Infinity, likelyKeys: likelyMatches + 2 }, 'values');
   let entries = start();
   let next = await entries.next();
   if (!(await lookUp.catchUp())) {

@@ -16,7 +16,6 @@ import type { GroupId, KvorumError } from '@kvorum/common';
 import type { IndexState } from '@kvorum/common/internal';
 import { deadlineMissed } from '../../core/steps/errors.ts';
 import { setDeadline, waiting } from '../../core/steps/steps.ts';
-import { repeatAfterSplit } from '../../calls/across-splits.ts';
 import { toPromise } from '../../calls/boundary/bridge.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
@@ -133,8 +132,10 @@ export class Settler {
       for (const waiter of this.#queued) this.#served.add(waiter);
       this.#queued.clear();
       const [first] = this.#served;
+      const context = this.#context;
+      const timeoutMs = [...this.#served].reduce((max, waiter) => Math.max(max, waiter.timeoutMs), context.timeoutMs);
       try {
-        await repeatAfterSplit(() => this.#round(first?.index ?? index));
+        await KeySource.use(context, { timeoutMs }, (source) => this.#round(source, first?.index ?? index));
       } catch (error) {
         this.#isStuck = true;
         for (const { finish } of this.#served) finish({ error });
@@ -144,7 +145,7 @@ export class Settler {
     this.#isRunning = false;
   }
 
-  async #round(index: StoredIndex): Promise<void> {
+  async #round(source: KeySource, index: StoredIndex): Promise<void> {
     const context = this.#context;
     const startsOver = this.#mustStartOver();
     const base = startsOver ? Settled.NOTHING : this.#known;
@@ -153,8 +154,6 @@ export class Settler {
       this.#repairs.resume();
     }
     this.#draft = base;
-    const timeoutMs = [...this.#served].reduce((max, waiter) => Math.max(max, waiter.timeoutMs), context.timeoutMs);
-    const source = await KeySource.open(context, { timeoutMs });
     if (!base.isEmpty) await this.#offer((waiter) => base.candidates(waiter.index, waiter.wants));
     let hasForgotten = false;
     const states = await readMarkedSince(source, index, base.states, async (records) => {

@@ -5,17 +5,10 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client } from '@kvorum/client';
-import { askThrough, StatusCollector } from '@kvorum/client/internal';
+import { askThrough, Partition, StatusCollector } from '@kvorum/client/internal';
 import type { Address, GroupId, Layout, NodeId, NodeLayout, Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import type {
-  GroupAddress,
-  HistoryLimits,
-  KeyScope,
-  NodeStatus,
-  QuotaStatus,
-  Unchecked,
-} from '@kvorum/common/internal';
+import type { HistoryLimits, KeyScope, NodeStatus, QuotaStatus, Unchecked } from '@kvorum/common/internal';
 import { dataGroups, filledShareOf, QUOTA_WARNING_SHARE, splitsOf } from '@kvorum/common/internal';
 import type { LayoutSummary } from '../../data/draft-host.ts';
 import { UNANNOUNCED_STEPS_MAX } from '../../limits.ts';
@@ -104,13 +97,12 @@ export class OwnCluster {
   }
 
   get splits(): number {
-    const layout = this.#node.layout();
-    return layout === undefined ? 0 : splitsOf(layout);
+    return splitsOf(this.#node.layout() ?? {});
   }
 
-  /** The group with the keys that it has now. A scan of the address covers them also after a split. */
-  addressOf(group: GroupId): GroupAddress {
-    return { group, splits: this.splits };
+  /** The keys that the group has now. A scan of the partition covers them in any later layout too. */
+  partitionOf(group: GroupId): Partition {
+    return Partition.of(this.#node.layout() ?? {}, group);
   }
 
   get earlierMembers(): readonly NodeLayout[] {

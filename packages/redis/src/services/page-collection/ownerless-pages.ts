@@ -10,10 +10,10 @@
  * State: the ids that the last search of each partition found.
  */
 import type { Client } from '@kvorum/client';
+import type { Partition } from '@kvorum/client/internal';
 import { transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, KeyRange } from '@kvorum/common';
 import { keysWith } from '@kvorum/common';
-import type { GroupAddress } from '@kvorum/common/internal';
 import { attachmentIdOf, hiddenKinds, RETENTION_RECORDS, retentionKeyOf, shareOf } from '@kvorum/common/internal';
 import { parseItems } from '../../data/items.ts';
 import { headKeyOf, ownerKeyOf } from '../../data/pages.ts';
@@ -51,11 +51,11 @@ export class OwnerlessPages implements CandidateSource {
 
   async *candidatesIn(group: GroupId): AsyncGenerator<Candidate> {
     const { client } = this.#cluster;
-    const address = this.#cluster.addressOf(group);
-    const hasRecord = recordFinder(client, address, RECORDS);
-    const isRetained = recordFinder(client, address, RETENTION_RECORDS);
+    const partition = this.#cluster.partitionOf(group);
+    const hasRecord = recordFinder(client, partition, RECORDS);
+    const isRetained = recordFinder(client, partition, RETENTION_RECORDS);
     const found = new Set<string>();
-    for await (const id of storedIds(client, address, shareOf(PAGES_BEFORE_SKIP, this.#cluster.groups.length))) {
+    for await (const id of storedIds(client, partition, shareOf(PAGES_BEFORE_SKIP, this.#cluster.groups.length))) {
       if (VALID_ID.test(id) && ((await hasRecord(id)) || (await isRetained(id)))) {
         yield { id, settle: () => 'in-use' };
         continue;
@@ -70,8 +70,8 @@ export class OwnerlessPages implements CandidateSource {
 }
 
 /** Returns a test of whether an id has a record in the range. The ids must ascend, because one scan serves all. */
-function recordFinder(client: Client, address: GroupAddress, range: KeyRange): (id: string) => Promise<boolean> {
-  const records = transactionPartsOf(client).scanIn(address, range, 'keys');
+function recordFinder(client: Client, partition: Partition, range: KeyRange): (id: string) => Promise<boolean> {
+  const records = transactionPartsOf(client).scanIn(partition, range, 'keys');
   let current = '';
   return async (id) => {
     const wanted = fromBytes(range.start) + id;
@@ -86,14 +86,14 @@ function recordFinder(client: Client, address: GroupAddress, range: KeyRange): (
 
 async function* storedIds(
   client: Client,
-  address: GroupAddress,
+  partition: Partition,
   pagesMax: number,
 ): AsyncGenerator<string, void, undefined> {
   const { start, end } = keysWith(toBytes(hiddenKinds.attachment));
   let [last, pages] = ['', 0];
   for (let from: Uint8Array | undefined = start; from !== undefined;) {
     const range: KeyRange = { start: from, end };
-    const keys = transactionPartsOf(client).scanIn(address, range, 'keys');
+    const keys = transactionPartsOf(client).scanIn(partition, range, 'keys');
     from = undefined;
     for await (const { key } of keys) {
       const id = attachmentIdOf(key);

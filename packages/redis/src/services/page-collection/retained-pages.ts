@@ -69,21 +69,22 @@ export class RetainedPages implements CandidateSource {
   async *candidatesIn(group: GroupId): AsyncGenerator<Candidate> {
     const parts = transactionPartsOf(this.#cluster.client);
     const { pages } = parts;
-    const address = this.#cluster.addressOf(group);
+    const { splits } = this.#cluster;
+    const partition = this.#cluster.partitionOf(group);
     const ending = (record: Pick<RetentionRecord, 'id' | 'version'>): Candidate => ({
       id: record.id,
       settle: async () => ((await pages.endRetention(record)) ? 'done' : 'later'),
     });
     let reach: HistoryReach | undefined;
     const records: Omit<RetentionRecord, 'owner'>[] = [];
-    for await (const entry of pages.scanIn(address, RETENTION_RECORDS)) {
+    for await (const entry of pages.scanIn(partition, RETENTION_RECORDS)) {
       const { id, version, timeMs, bytes, owner } = decodeRetention(entry);
-      reach ??= await parts.historyReach(address);
+      reach ??= await parts.historyReach(partition);
       if (isRecorded(reach, owner)) records.push({ id, version, timeMs, bytes });
       else yield ending({ id, version });
     }
     // The records of several partitions must not be judged by the limits of one.
-    if (address.splits !== this.#cluster.splits) return;
+    if (splits !== this.#cluster.splits) return;
     const limits = this.#revisions.historyLimitsOf(group);
     this.#totals.delete(group);
     for (const record of records.sort((a, b) => b.version - a.version)) {

@@ -42,7 +42,7 @@ export class Retainer {
     if (limits === undefined) return 'later';
     if (limits.bytes === 0) return undefined;
     const parts = transactionPartsOf(client);
-    this.#reach ??= parts.historyReach(this.#cluster.addressOf(this.#group));
+    this.#reach ??= parts.historyReach(this.#cluster.partitionOf(this.#group));
     const reach = await this.#reach;
     if (!isRecorded(reach, owner) || (await this.#isPurgedElsewhere(id, owner))) return undefined;
 

@@ -62,11 +62,11 @@ export class Sweeper implements CandidateSource {
     const { client } = this.#cluster;
     const parts = transactionPartsOf(client);
     const layout = this.#cluster.layout ?? (await client.ready());
-    const address = this.#cluster.addressOf(group);
+    const partition = this.#cluster.partitionOf(group);
     const last = this.#swept.get(group);
     const swept = { version: 0, owners: new Set<GroupId>() };
     const retainer = new Retainer(this.#cluster, this.#revisions, group);
-    for await (const { key, version, value = new Uint8Array() } of parts.scanIn(address, RECORDS, 'values')) {
+    for await (const { key, version, value = new Uint8Array() } of parts.scanIn(partition, RECORDS, 'values')) {
       swept.version = Math.max(swept.version, version);
       const owner = groupOfKey(layout, value);
       swept.owners.add(owner);
@@ -77,7 +77,7 @@ export class Sweeper implements CandidateSource {
     }
     this.#swept.set(group, swept);
     if (group !== groupOfKey(layout, toBytes(hiddenKinds.event))) return;
-    for await (const { key } of parts.scanIn(address, MESSAGES, 'keys')) await client.delete(key);
+    for await (const { key } of parts.scanIn(partition, MESSAGES, 'keys')) await client.delete(key);
   }
 
   async #settle(

@@ -33,8 +33,8 @@ export class UnlinkedPages implements CandidateSource {
 
   async *candidatesIn(group: GroupId): AsyncGenerator<Candidate> {
     const retainer = new Retainer(this.#cluster, this.#revisions, group);
-    const address = this.#cluster.addressOf(group);
-    for await (const { key } of transactionPartsOf(this.#cluster.client).scanIn(address, NOTES, 'keys')) {
+    const partition = this.#cluster.partitionOf(group);
+    for await (const { key } of transactionPartsOf(this.#cluster.client).scanIn(partition, NOTES, 'keys')) {
       const text = fromBytes(key);
       const unsettled = new Set<string>();
       for (let at = text.indexOf('}') + 1; at < text.length; at += ATTACHMENT_ID_BYTES)
