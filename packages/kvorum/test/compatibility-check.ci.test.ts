@@ -1,6 +1,6 @@
 /** How `npm run check:compatibility` selects the last release's tests, and judges their results. */
 import { describe, expect, it } from 'vitest';
-import { publicTestsOf } from '../../../scripts/check/src/compatibility/public-tests.ts';
+import { publicTestsOf, usesChanged } from '../../../scripts/check/src/compatibility/public-tests.ts';
 import { problemsOf } from '../../../scripts/check/src/compatibility/verdict.ts';
 
 describe('the selection of public API tests', () => {
@@ -12,10 +12,25 @@ describe('the selection of public API tests', () => {
     import { clean, tainted as renamed } from './helper.ts';`;
   const HELPER = `import { hidden } from '../src/hidden.ts'; export const clean = 1; export const tainted = hidden;`;
   const LEFT_OUT = [{ file: FILE, literal: 'foreign', reason: 'The client would dial it.' }];
-  const select = (code: string) => {
+  const selectAll = (code: string) => {
     const read = (file: string) => (file === FILE ? IMPORTS + code : HELPER);
-    return publicTestsOf([FILE], ['packages/client/src/index.ts'], read, LEFT_OUT).get(FILE);
+    return publicTestsOf([FILE], ['packages/client/src/index.ts'], read, LEFT_OUT);
   };
+  const select = (code: string) => selectAll(code).get(FILE);
+
+  it.each([
+    [FILE, true],
+    ['packages/client/test/helper.ts', true],
+    ['packages/client/test/__snapshots__/a.test.ts.snap', true],
+    // The test reads a constant of this file.
+    ['packages/client/src/hidden.ts', true],
+    ['docs/guide/locks.md', true],
+    ['docs/tour.md', false],
+    ['packages/client/test/b.test.ts', false],
+  ])('runs a file after a change of %s: %s', (changed, isDue) => {
+    const pruned = selectAll("it('a', (page) => new URL(`../../../docs/guide/${page}`, import.meta.url));");
+    expect(usesChanged(FILE, pruned, [changed])).toBe(isDue);
+  });
 
   it.each([
     ['an entry point', `it('a', () => open());`],
@@ -72,6 +87,10 @@ describe('the compatibility check', () => {
     ['a surface without tests', { ...resultOf('http'), tests: [] }, [], 'HTTP\nNo test'],
   ])('fails for %s', (_, result, differences, problem) => {
     expect(problemsOf([...others, result], differences, [])).toEqual([expect.stringContaining(problem)]);
+  });
+
+  it('passes if all files of a surface equal the current tests', () => {
+    expect(problemsOf(others, [], [], [resultOf('http').file])).toEqual([]);
   });
 
   it('ignores what the filters leave out, but fails for a filter without tests', () => {

@@ -29,6 +29,11 @@ export interface LeftOut {
   readonly reason: string;
 }
 
+export interface PublicFile extends Pruned {
+  /** The release's files and folders that the file imports or names, apart from the internal ones. */
+  readonly uses: readonly string[];
+}
+
 export function isInternalPackage(specifier: string): boolean {
   return /^@kvorum\/[^/]+\/(?:internal|core)(?:\/|$)/.test(specifier);
 }
@@ -42,21 +47,29 @@ export function publicTestsOf(
   entryPoints: readonly string[],
   read: (file: string) => string,
   leftOut: readonly LeftOut[],
-): Map<string, Pruned> {
-  const pruned = new Map<string, Pruned>();
+): Map<string, PublicFile> {
+  const pruned = new Map<string, PublicFile>();
   const visited = new Set<string>();
 
   function visit(file: string): void {
     if (visited.has(file)) return;
     visited.add(file);
-    const resolve = (relative: string): string => path.posix.join(path.posix.dirname(file), relative);
+    const uses: string[] = [];
+    const isInternal = (relative: string, isInternalTarget: (target: string) => boolean): boolean => {
+      const target = path.posix.join(path.posix.dirname(file), relative);
+      if (isInternalTarget(target)) return true;
+      uses.push(target);
+      return false;
+    };
     const result = prune(read(file), {
       isImport: (specifier, name) =>
-        specifier.startsWith('.') ? isInternalExport(resolve(specifier), name) : isInternalPackage(specifier),
-      isFile: (relative) => !isPublicFile(resolve(relative)),
+        specifier.startsWith('.')
+          ? isInternal(specifier, (target) => isInternalExport(target, name))
+          : isInternalPackage(specifier),
+      isFile: (relative) => isInternal(relative, (target) => !isPublicFile(target)),
       isLeftOut: (literal) => leftOut.some((each) => each.file === file && each.literal === literal),
     });
-    pruned.set(file, result);
+    pruned.set(file, { ...result, uses });
   }
 
   function isInternalExport(file: string, name: string): boolean {
@@ -71,4 +84,16 @@ export function publicTestsOf(
 
   for (const file of files) visit(file);
   return pruned;
+}
+
+/** Whether the test file, or anything that it uses through its helpers, is among the `changed` files. */
+export function usesChanged(
+  file: string,
+  pruned: ReadonlyMap<string, PublicFile>,
+  changed: readonly string[],
+): boolean {
+  const snapshots = path.posix.join(path.posix.dirname(file), '__snapshots__', path.posix.basename(file));
+  const used = new Set([file, snapshots]);
+  for (const each of used) for (const next of pruned.get(each)?.uses ?? []) used.add(next);
+  return [...used].some((prefix) => changed.some((each) => each.startsWith(prefix)));
 }

@@ -17,6 +17,8 @@ export interface ReleaseTree {
   readonly files: readonly string[];
   /** The sources of the public entry points. */
   readonly entryPoints: readonly string[];
+  /** The release's own files that differ in this checkout, or are missing from it. */
+  readonly changed: readonly string[];
 }
 
 const BUILD = ['bin', 'bundle', 'dist', 'node_modules', 'package.json'];
@@ -36,11 +38,18 @@ export function writeReleaseTree(commit: string, root: string): ReleaseTree {
   const packages = readdirSync(path.join(root, 'packages')).map((name) => path.join('packages', name));
   const entryPoints = packages.flatMap((folder) => entryPointsOf(root, folder));
   const built = packages.flatMap((folder) => BUILD.map((name) => path.join(folder, name)));
-  for (const file of [...entryPoints, ...built, ...ROOT_MANIFESTS]) {
+  const linked = [...entryPoints, ...built, ...ROOT_MANIFESTS];
+  for (const file of linked) {
     rmSync(path.join(root, file), { recursive: true, force: true });
     if (existsSync(file)) symlinkSync(path.resolve(file), path.join(root, file));
   }
-  return { files, entryPoints };
+  const diff = execFileSync('git', ['diff', '--name-only', '--no-renames', '--diff-filter=a', '-z', commit]);
+  const isLinked = (file: string): boolean => linked.some((link) => `${file}/`.startsWith(`${link}/`));
+  const changed = diff
+    .toString()
+    .split('\0')
+    .filter((file) => file !== '' && !isLinked(file));
+  return { files, entryPoints, changed };
 }
 
 function entryPointsOf(root: string, folder: string): string[] {

@@ -52,11 +52,14 @@ export function testsOf(surface: string, results: readonly FileResult[]): TestRe
   return results.filter(({ file }) => surfaceOf(file) === surface).flatMap(({ tests }) => tests);
 }
 
-/** The reasons why the check fails. Each has its subject on the first line. */
+/**
+ * The reasons why the check fails. Each has its subject on the first line. The `skipped` files equal the current tests.
+ */
 export function problemsOf(
   results: readonly FileResult[],
   differences: readonly Difference[],
   filters: readonly string[],
+  skipped: readonly string[] = [],
 ): string[] {
   const problems: string[] = [];
   const unseen = new Set(differences.filter(({ file }) => isChosen(file, filters)));
@@ -73,12 +76,13 @@ export function problemsOf(
   }
   for (const { file, title } of unseen)
     problems.push(`${file} > ${title}\nThis expected difference did not occur. Correct or remove its entry.`);
-  return [...problems, ...gapsOf(results, filters)];
+  return [...problems, ...gapsOf(results, filters, skipped)];
 }
 
-function gapsOf(results: readonly FileResult[], filters: readonly string[]): string[] {
+function gapsOf(results: readonly FileResult[], filters: readonly string[], skipped: readonly string[]): string[] {
   if (filters.length === 0) {
-    const untested = SURFACES.filter(({ name }) => testsOf(name, results).length === 0);
+    const covered = skipped.map(surfaceOf);
+    const untested = SURFACES.filter(({ name }) => testsOf(name, results).length === 0 && !covered.includes(name));
     return untested.map(({ name }) => `${name}\nNo test of this surface ran.`);
   }
   return filters
