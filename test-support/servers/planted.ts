@@ -9,7 +9,7 @@ import { UNBUNDLED } from './server-process.ts';
 /** How a server with the defect is started. */
 export type PlantedBug = Pick<Launch, 'nodeOptions' | 'program'>;
 
-const compiled = (module: string): string => JSON.stringify(new URL(`../../packages/${module}`, import.meta.url).href);
+const compiled = (module: string): string => JSON.stringify(new URL(`../../${module}`, import.meta.url).href);
 
 /** Long enough for an acknowledgement to overtake the delayed call, even on a fast disk. */
 const DELAY_MS = 50;
@@ -40,7 +40,7 @@ export const unawaitedSync: PlantedBug = {
 /** The clients inside the server end each call twice. */
 export const callsEndTwice: PlantedBug = {
   nodeOptions: preload(`
-  import { Tasks } from ${compiled('client/dist/core/data-path/tasks.js')};
+  import { Tasks } from ${compiled('packages/client/dist/core/data-path/tasks.js')};
   const { end } = Tasks.prototype;
   Tasks.prototype.end = function (call, outcome) {
     end.call(this, call, outcome);
@@ -76,7 +76,7 @@ export function slowStorageThread(prelude: string): PlantedBug {
 /** Reports one in `period` commits of the log storage as done before writing it. */
 export function earlyCommits(period: number): PlantedBug {
   const source = `
-    import { LogStorage } from ${compiled('server/dist/adapters/storage/log-storage.js')};
+    import { LogStorage } from ${compiled('packages/server/dist/adapters/storage/log-storage.js')};
     const { commit } = LogStorage.prototype;
     let commits = 0;
     LogStorage.prototype.commit = function (writes, done) {

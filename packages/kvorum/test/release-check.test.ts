@@ -1,11 +1,13 @@
 /** The rules of `npm run check:release`: which part runs a test file, and which checks a file affects. */
 import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { affectedBy, MANUAL_TESTS } from '../../../scripts/check/src/release/inputs.ts';
+import { surfaceOf } from '../../../scripts/check/src/compatibility/surfaces.ts';
+import { Inputs, MANUAL_TESTS } from '../../../scripts/check/src/release/inputs.ts';
 import { partsOf } from '../../../scripts/check/src/release/parts.ts';
+import { SourceGraph } from '../../../scripts/check/src/release/source-graph.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -27,9 +29,34 @@ describe('the checks that a file affects', () => {
     named: 'packages/server/test/named.test.ts',
     chaos: 'simulations/test/chaos.test.ts',
     compatibility: 'compatibility',
+    coverage: 'coverage',
     mutants: 'mutants',
   };
   const ALL = Object.keys(CHECKS);
+  /** These checks depend on all source code. */
+  const BROAD = ['links', 'recipes', 'tarball', 'compatibility', 'mutants'];
+  const FILES = {
+    ...Object.fromEntries([CHECKS.links, CHECKS.recipes, CHECKS.tarball].map((file) => [file, ''])),
+    [CHECKS.proxies]: `import { start } from '@kvorum/test-support/start';`,
+    [CHECKS.named]: `import { core } from '../src/core.ts';\nimport type { Flags } from '../src/flags.ts';`,
+    [CHECKS.chaos]: `import { core } from '@kvorum/server/core';`,
+    'packages/kvorum/src/main.ts': `await import('@kvorum/server');`,
+    'packages/maelstrom/src/main.ts': '',
+    'packages/server/package.json': JSON.stringify({
+      name: '@kvorum/server',
+      exports: { '.': { 'kvorum-source': './src/index.ts' }, './core': { 'kvorum-source': './src/core.ts' } },
+    }),
+    'packages/server/src/core.ts': `// Unlike './flags.ts'.`,
+    'packages/server/src/flags.ts': '',
+    'packages/server/src/index.ts': `new URL('../dist/bundle/thread.cjs', import.meta.url);`,
+    'simulations/src/cli/coverage-main.ts': `new URL('worker.js', import.meta.url);`,
+    'simulations/src/cli/worker.ts': '',
+    'simulations/test/planted-bugs/bugs.js': `test: { file: '${CHECKS.named}' }`,
+    'test-support/package.json': '{ "name": "@kvorum/test-support" }',
+    'test-support/setup.ts': '',
+    'test-support/start.ts': `path.join(root, 'packages/kvorum/bin/kvorum.js');`,
+    'vitest.config.ts': `new URL('test-support/setup.ts', import.meta.url);`,
+  };
 
   it.each([
     ['docs/guide/locks.md', ['links', 'recipes']],
@@ -41,12 +68,18 @@ describe('the checks that a file affects', () => {
     ['packages/server/test/core/helper.ts', ['links', 'proxies', 'named', 'mutants']],
     ['scripts/check/src/compatibility/last-release.ts', ['links', 'compatibility']],
     ['simulations/test/tiers/cpu-meter.ts', ALL],
-    ['simulations/src/main.ts', ALL],
-    ['test-support/until.ts', ALL],
+    ['packages/maelstrom/src/main.ts', BROAD],
+    ['packages/server/src/core.ts', [...BROAD, 'proxies', 'named', 'chaos']],
+    ['packages/server/src/flags.ts', [...BROAD, 'proxies']],
+    ['packages/server/src/added-meanwhile.ts', ALL],
+    ['packages/server/package.json', ALL],
+    ['simulations/src/cli/worker.ts', [...BROAD, 'proxies', 'coverage']],
+    ['test-support/start.ts', [...BROAD, 'proxies']],
+    ['test-support/setup.ts', [...BROAD, 'proxies', 'named', 'chaos']],
     ['unknown/file', ALL],
   ])('%s', (file, expected) => {
-    const affects = affectedBy(file, `test: { file: '${CHECKS.named}' }`);
-    expect(ALL.filter((name) => affects(CHECKS[name]))).toEqual(expected);
+    const affects = new Inputs(Object.keys(FILES), (name) => FILES[name]).affectedBy(file);
+    expect(new Set(ALL.filter((name) => affects(CHECKS[name])))).toEqual(new Set(expected));
   });
 });
 
@@ -79,5 +112,43 @@ describe.runIf(existsSync(path.join(root, '.git')))('the rules cover what the te
   it("the helpers of another workspace's tests", () => {
     const readers = filesWith('/test/');
     expect(readers.filter((file) => !/^simulations\/test\/(?:docs\.|exhaustive|planted-bugs)/.test(file))).toEqual([]);
+  });
+
+  it('the programs that each part needs', () => {
+    const PATTERN_BY_PACKAGE = {
+      age: "'age(-keygen)?', \\[",
+      busybox: "'busybox'",
+      chromium: 'CHROMIUM',
+      curl: "'curl'",
+      'etcd-client': "'etcdctl'",
+      'etcd-server': "\\('etcd'",
+      gcc: "\\('g?cc'",
+      haproxy: "'haproxy'",
+      iproute2: "'ip'",
+      nftables: "'nft'",
+      nginx: "'nginx'",
+      openssl: "'openssl'",
+      prometheus: "'promtool'",
+      'redis-server': "'redis-server'",
+      'redis-tools': "'redis-cli'",
+      'ruby-sidekiq': "'sidekiq'",
+      seaweedfs: "'weed'",
+      strace: "'strace'",
+      wine: "'wine'",
+    };
+    const files = filesWith('.');
+    const textOf = (file: string) => readFileSync(path.join(root, file), 'utf8');
+    const importsOf = (file: string) => (textOf(file).match(/from '.*'/g) ?? []).join('\n');
+    const graph = new SourceGraph(files, (file) => (file.endsWith('.json') ? textOf(file) : importsOf(file)));
+    const users = Object.entries(PATTERN_BY_PACKAGE).map(([name, pattern]) => ({ name, files: filesWith(pattern) }));
+    const unlisted = partsOf(files).flatMap(({ name: part, checks, needs }) => {
+      // The last release's tests need what today's need.
+      const tests =
+        part === 'compatibility' ? files.filter((file) => file.endsWith('.test.ts') && surfaceOf(file)) : checks;
+      const reached = graph.reachedFrom(tests);
+      const used = users.filter(({ files }) => files.some((file) => reached.has(file)));
+      return used.filter(({ name }) => !needs.includes(name)).map(({ name }) => `${part} needs ${name}`);
+    });
+    expect(unlisted).toEqual([]);
   });
 });

@@ -1,10 +1,10 @@
 /**
  * Which files can affect which checks. A file affects every check, unless a rule below says that fewer checks read it.
  *
- * All source code affects every check. That includes the simulator's: the program `kvorum` bundles it, and tests of
- * real servers use its checkers.
+ * A source file, or a file of test-support, affects the checks that can load or start it: see source-graph.ts.
  */
 import path from 'node:path';
+import { SourceGraph } from './source-graph.ts';
 
 const anyOf = (...patterns: RegExp[]): RegExp => new RegExp(patterns.map(({ source }) => source).join('|'));
 
@@ -39,15 +39,52 @@ const RULES: readonly { readonly files: RegExp; readonly checks: RegExp }[] = [
 /** Matches the test folder of a file. vitest.config.ts loads the files of `tiers` for every test. */
 const TEST_FOLDER = /^(?:packages\/[^/]+|simulations)\/test\/(?!tiers\/cpu-)/;
 
-/** Returns a predicate of the checks that `file` can affect. `mutantsText` is the source code of all mutants. */
-export function affectedBy(file: string, mutantsText: string): (check: string) => boolean {
-  const readers = RULES.filter(({ files }) => files.test(file)).map(({ checks }) => checks);
-  const isReader = (check: string): boolean => check === LINK_TEST || readers.some((checks) => checks.test(check));
-  if (file.endsWith('.test.ts')) {
-    const isNamedByMutant = mutantsText.includes(path.posix.basename(file));
-    return (check) => check === file || (check === 'mutants' && isNamedByMutant) || isReader(check);
+const SOURCE = /^(?:packages\/[^/]+|simulations)\/src\/|^test-support\/(?!package\.json$)/;
+const MUTANTS_FOLDER = 'simulations/test/planted-bugs/';
+const COVERAGE_PROGRAM = 'simulations/src/cli/coverage-main.ts';
+
+export class Inputs {
+  readonly #files: ReadonlySet<string>;
+  readonly #graph: SourceGraph;
+  readonly #mutantsText: string;
+  readonly #reachedByCheck = new Map<string, ReadonlySet<string>>();
+
+  constructor(files: readonly string[], read: (file: string) => string) {
+    this.#files = new Set(files);
+    this.#graph = new SourceGraph(files, read);
+    this.#mutantsText = files
+      .filter((file) => file.startsWith(MUTANTS_FOLDER))
+      .map(read)
+      .join('\n');
   }
-  const folder = TEST_FOLDER.exec(file)?.[0];
-  if (folder !== undefined) return (check) => check.startsWith(folder) || check === 'mutants' || isReader(check);
-  return readers.length > 0 ? isReader : () => true;
+
+  /** Returns a predicate of the checks that `file` can affect. */
+  affectedBy(file: string): (check: string) => boolean {
+    const readers = RULES.filter(({ files }) => files.test(file)).map(({ checks }) => checks);
+    const isReader = (check: string): boolean => check === LINK_TEST || readers.some((checks) => checks.test(check));
+    if (file.endsWith('.test.ts')) {
+      const isNamedByMutant = this.#mutantsText.includes(path.posix.basename(file));
+      return (check) => check === file || (check === 'mutants' && isNamedByMutant) || isReader(check);
+    }
+    const folder = TEST_FOLDER.exec(file)?.[0];
+    if (folder !== undefined) return (check) => check.startsWith(folder) || check === 'mutants' || isReader(check);
+    if (readers.length > 0) return isReader;
+    // The graph lacks a file that was added after its creation.
+    const isInGraph = SOURCE.test(file) && this.#files.has(file);
+    return (check) => !isInGraph || isReader(check) || this.#reachedBy(check).has(file);
+  }
+
+  #reachedBy(check: string): ReadonlySet<string> {
+    const reached = this.#reachedByCheck.get(check) ?? this.#findReached(check);
+    this.#reachedByCheck.set(check, reached);
+    return reached;
+  }
+
+  #findReached(check: string): ReadonlySet<string> {
+    if (check === 'coverage' && this.#files.has(COVERAGE_PROGRAM)) return this.#graph.reachedFrom([COVERAGE_PROGRAM]);
+    // These run code that is in no file of the repository, such as an example of the manual or an installed program.
+    if (!this.#files.has(check) || MANUAL_TESTS.test(check) || check.includes('/test/install/')) return this.#files;
+    const setup = this.#graph.referencesOf('vitest.config.ts').filter((file) => SOURCE.test(file));
+    return this.#graph.reachedFrom([check, ...setup]);
+  }
 }

@@ -18,6 +18,7 @@ export interface Part {
   readonly name: string;
   readonly summary: string;
   readonly lane: Lane;
+  /** release-check.test.ts looks for programs that a part's tests start and that are missing here. */
   readonly needs: readonly Package[];
   /** The npm script of a part without test files. */
   readonly script?: Step['script'];
@@ -32,11 +33,11 @@ const DEFINITIONS: readonly Definition[] = [
     summary: 'the manual, its site and the examples',
     lane: 'main',
     pattern: MANUAL_TESTS,
-    needs: ['chromium', 'curl', 'python3'],
+    needs: ['chromium', 'curl', 'python3', 'prometheus'],
   },
   {
     name: 'upgrade',
-    summary: 'clusters and clients of every release',
+    summary: 'clusters and clients of the last two releases',
     lane: 'main',
     pattern: /\/test\/upgrade\//,
     needs: [],
@@ -81,21 +82,21 @@ const DEFINITIONS: readonly Definition[] = [
     summary: 'the other programs as processes, and the web pages',
     lane: 'main',
     pattern: /\/test\/process\/|^simulations\/test\/(?:playground|report)\//,
-    needs: ['chromium', 'busybox', 'curl', 'python3', 'etcd-server', 'etcd-client', 'age', 'seaweedfs'],
+    needs: ['chromium', 'busybox', 'curl', 'python3', 'etcd-server', 'etcd-client', 'age', 'seaweedfs', 'iproute2'],
   },
   {
     name: 'bad-machine',
     summary: 'each fault of one machine, against what users do',
     lane: 'alone',
     pattern: /\/bad-machine\.release\./,
-    needs: ['gcc', 'libc6-dev', 'haproxy', 'iproute2', 'nftables'],
+    needs: ['gcc', 'libc6-dev', 'haproxy', 'iproute2', 'nftables', 'strace'],
   },
   {
     name: 'exclusive',
     summary: 'failovers with deadlines, local clusters and the released data',
     lane: 'alone',
     pattern: /\/test\/exclusive\//,
-    needs: ['chromium', 'openssl', 'redis-server', 'redis-tools', 'python3-redis', 'haproxy'],
+    needs: ['chromium', 'openssl', 'redis-server', 'redis-tools', 'python3-redis', 'ruby-sidekiq', 'haproxy', 'nginx'],
   },
   {
     name: 'simulator',
@@ -116,7 +117,19 @@ const DEFINITIONS: readonly Definition[] = [
     summary: "the last release's tests of public interfaces, against this build",
     lane: 'main',
     script: ['check:compatibility'],
-    needs: ['openssl', 'redis-server', 'etcd-server', 'etcd-client'],
+    needs: [
+      'age',
+      'busybox',
+      'curl',
+      'iproute2',
+      'openssl',
+      'python3',
+      'redis-server',
+      'redis-tools',
+      'seaweedfs',
+      'etcd-server',
+      'etcd-client',
+    ],
   },
   {
     name: 'coverage',

@@ -2,11 +2,10 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
-import { affectedBy } from './inputs.ts';
+import { Inputs } from './inputs.ts';
 
 /** Git ignores this file, which says what npm has installed. */
 const INSTALLED_PACKAGES = 'node_modules/.package-lock.json';
-const MUTANTS_FOLDER = 'simulations/test/planted-bugs/';
 /** This test installs the last commit, so it must run again when its inputs have been committed. */
 const GIT_INSTALL_TEST = 'packages/kvorum/test/install/install.release.test.ts';
 /** The user matters because some tests need root. */
@@ -23,14 +22,12 @@ export class WorkingTree {
   /** Paths from the root, sorted. */
   readonly files = [...this.#versions.keys()].sort();
   readonly #uncommitted = [...gitFiles('diff', '--name-only', '--no-renames', 'HEAD'), ...untrackedFiles()];
-  readonly #mutantsText = this.files
-    .filter((file) => file.startsWith(MUTANTS_FOLDER))
-    .map((file) => readFileSync(file, 'utf8'))
-    .join('\n');
-  readonly #inputs = this.files.map((file): Input => ({
+  readonly #contents = new Map(this.files.map((file) => [file, readFileSync(file)]));
+  readonly #rules = new Inputs(this.files, (file) => String(this.#contents.get(file)));
+  readonly #inputs = [...this.#contents].map(([file, content]): Input => ({
     file,
-    contentHash: hash(readFileSync(file)),
-    affects: affectedBy(file, this.#mutantsText),
+    contentHash: hash(content),
+    affects: this.#rules.affectedBy(file),
   }));
   readonly #keys = new Map<string, string>();
 
@@ -60,7 +57,7 @@ export class WorkingTree {
   }
 
   #affecting(check: string, files: readonly string[]): string[] {
-    return files.filter((file) => affectedBy(file, this.#mutantsText)(check));
+    return files.filter((file) => this.#rules.affectedBy(file)(check));
   }
 }
 
