@@ -15,14 +15,8 @@ import { withLock } from './lock-file.ts';
 const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
-/** The releases whose data opens without a migration. Only the last one's clients and running nodes are supported. */
+/** The last release, whose clients and nodes are supported, and the one before it, whose programs are refused. */
 const COMMITS = {
-  '0.1': 'b16603c',
-  '0.2': 'bef07cfe',
-  '0.3': '6a8b7657',
-  '0.4': '3d80a38d',
-  '0.5': '61d75fd2',
-  '0.6': 'b1ecd312',
   '0.7': 'f463d76b',
   '0.8': '31c3686c',
 };

@@ -40,8 +40,8 @@ it('a command leaves a directory of 0.8 to that release', async () => {
   await (await last.open(directory, options)).close();
 });
 
-it('a command raises the directory of a lone server of 0.3, and open() finalizes it', async () => {
-  const old = await Release.of('0.3');
+it('a command raises the directory of a lone server of 0.7, and open() finalizes it', async () => {
+  const old = await Release.of('0.7');
   const cluster = await Cluster.form(testBench(), 1, { partitions: 2, program: old.server });
   await (await cluster.connect({}, old)).put('city', 'Lund');
   await cluster.endAll('SIGKILL');

@@ -8,8 +8,8 @@ import { Damage } from '../../src/tools/salvage/damage.ts';
 import { replay } from '../../src/tools/salvage/replay.ts';
 import { Survivor } from '../../src/tools/salvage/survivor.ts';
 
-/** The server cannot open the LMDB directories of 0.0, and a series is a folder of backups. */
-const WITHOUT_REPLICAS = ['lmdb.tar.gz', 'b1ecd312-series.tar.gz'];
+/** The server cannot open the LMDB directories of 0.0, and the other two archives hold backups. */
+const WITHOUT_REPLICAS = ['lmdb.tar.gz', 'b1ecd312-series.tar.gz', 'old-clients.tar.gz'];
 const archives = readdirSync(fixturePath(''))
   .filter((file) => file.endsWith('.tar.gz') && !WITHOUT_REPLICAS.includes(file))
   .map((file) => path.basename(file, '.tar.gz'));

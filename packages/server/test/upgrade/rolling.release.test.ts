@@ -2,12 +2,13 @@
  * Replacements, refusals and old clients around an upgrade from the last release.
  */
 import { rmSync } from 'node:fs';
+import { Readable } from 'node:stream';
 import { beforeAll, expect, it } from 'vitest';
-import { copyData } from '@kvorum/test-support/fixture';
+import { copyData, fixturePath } from '@kvorum/test-support/fixture';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
-import { Release } from '@kvorum/test-support/servers/release';
+import { outputOf, Release } from '@kvorum/test-support/servers/release';
 import { admin, expectEveryCall, form, formats, restart, seed, start } from './procedure.ts';
 
 const { current } = Release;
@@ -76,4 +77,12 @@ it('serves the clients of the last release while it has a single leader', async 
   const cluster = await form(current, current, current);
   expect(await admin(cluster, 'set', 'leaders', 'single', 'n2', '--yes')).toMatchObject({ status: 0 });
   await expectEveryCall(cluster, last, current);
+});
+
+it('a client of 0.8 restores a backup with settings', async () => {
+  const cluster = await form(current);
+  const restored = last.kvorum('client', '-s', seed(cluster), 'restore', fixturePath('settings.backup'));
+  expect(await outputOf(restored)).toContain('2 keys');
+  const keys = await Readable.from((await cluster.connect()).keys()).toArray();
+  expect(keys).toMatchObject([{ keyText: 'public' }, { keyText: 'secrets/a' }]);
 });

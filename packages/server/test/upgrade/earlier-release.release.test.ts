@@ -1,4 +1,4 @@
-/** Real servers of the releases before the last one: their data raises itself, and their nodes are refused. */
+/** Real servers of the release before the last one: their data raises itself, and their nodes are refused. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -11,12 +11,12 @@ import { admin, form, formats, restart, seed, start, status } from './procedure.
 
 const { current } = Release;
 const PATIENT = { timeoutMs: WAIT_MS_MAX / 2 };
-/** The flush of such a value would make a value file, which the releases before 0.3 cannot read. */
+/** The flush of such a value makes a value file. */
 const LARGE = 'large'.repeat(100_000);
 
-describe.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6', '0.7'] as const)('release %s', (name) => {
+describe('release 0.7', () => {
   it('serves on while one upgraded node waits, takes that node back, and is raised after a stop', async () => {
-    const old = await Release.of(name);
+    const old = await Release.of('0.7');
     const cluster = await form(old, old, old);
     const oldClient = await cluster.connect(PATIENT, old);
     const { version } = await oldClient.put('before', LARGE);
@@ -24,8 +24,8 @@ describe.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6', '0.7'] as const)('relea
 
     await cluster.server(2).end('SIGKILL');
     const waiting = start(cluster, 2, current);
-    await waiting.logged(new RegExp(`of release ${name}, and this node of release 0.9 waits`));
-    await cluster.server(0).logged(new RegExp(`runs release 0.9, and .* no node of release ${name}`));
+    await waiting.logged(/of release 0.7, and this node of release 0.9 waits/);
+    await cluster.server(0).logged(/runs release 0.9, and .* no node of release 0.7/);
     expect(await waiting.healthy()).toBe(false);
     await oldClient.put('during', 'the wait');
     await restart(cluster, 2, old);
@@ -39,7 +39,7 @@ describe.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6', '0.7'] as const)('relea
     expect(formats(cluster)).toEqual([format, 11, 11]);
 
     // The raised cluster refuses the old node. The node's release still opens its directory.
-    await start(cluster, 0, old).logged(new RegExp(`runs release 0.9, and .* no node of release ${name}`));
+    await start(cluster, 0, old).logged(/runs release 0.9, and .* no node of release 0.7/);
     expect(formats(cluster)[0]).toBe(format);
     await restart(cluster, 0, current);
     expect(await client.verify()).toMatchObject({ keys: 2, differing: 0 });
@@ -58,9 +58,7 @@ describe.each(['0.1', '0.2', '0.3', '0.4', '0.5', '0.6', '0.7'] as const)('relea
   it('is refused by a new cluster, with both releases named', async () => {
     const cluster = await Cluster.plan(testBench(), 3);
     start(cluster, 0, current);
-    await start(cluster, 1, await Release.of(name)).logged(
-      new RegExp(`runs release 0.9, .* node of release ${name}; upgrade it`),
-    );
+    await start(cluster, 1, await Release.of('0.7')).logged(/runs release 0.9, .* node of release 0.7; upgrade it/);
     expect(readFileSync(path.join(cluster.node(1).directory, 'FORMAT'), 'utf8')).not.toBe('11\n');
   });
 });

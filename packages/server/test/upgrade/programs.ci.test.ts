@@ -1,4 +1,0 @@
-import { Release } from '@kvorum/test-support/servers/release';
-import { describePrograms } from './programs-of-0.3.ts';
-
-describePrograms(() => Release.current);
