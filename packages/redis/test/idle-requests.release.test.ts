@@ -6,7 +6,7 @@ import { hiddenKinds } from '@kvorum/common/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { sampleOf } from '@kvorum/test-support/sample';
 import type { Client } from '@kvorum/client';
-import { DiskGuard } from '../../server/src/core/replication/admission/disk-guard.ts';
+import { DiskGuard } from '../../server/src/core/features/disk-space/disk-guard.ts';
 import type { ClusterShape } from './support/simulated-gateways.ts';
 import { SimulatedGateways } from './support/simulated-gateways.ts';
 

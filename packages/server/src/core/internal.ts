@@ -1,5 +1,5 @@
 /** For Kvorum's own packages. These names may change in any release. */
-export { STALE_ROUNDS } from './replication/admission/intent-waits.ts';
+export { STALE_ROUNDS } from './replication/contention/intent-waits.ts';
 export type { Silence } from './messages/peer-protocol.ts';
 export { SYNC_WINDOW_MS } from './cluster/peers/sync-times.ts';
 export { isReadOnDemand, isTallies } from './state/side-records.ts';

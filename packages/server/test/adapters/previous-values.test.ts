@@ -6,7 +6,7 @@ import * as rig from '@kvorum/test-support/core/rig';
 import { b, historyOf, put, remove, setHistory, text } from '@kvorum/test-support/core/values';
 import { runsOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { spansOf } from '../../src/core/index.ts';
-import { runFlushSteps } from '../../src/core/replication/flush/flush-steps.ts';
+import { runFlushSteps } from '../../src/core/hosting/flush-steps.ts';
 import { DEFERRED_BYTES_MAX } from '../../src/core/state/batch.ts';
 import { isPartKey } from '../../src/core/state/history/previous-records.ts';
 import { FoundRecords, lookUpSealed } from '../../src/core/storage/look-up.ts';

@@ -13,10 +13,10 @@ import { optionsForPeople } from '../../src/adapters/storage/inspection.ts';
 import { RECLAIM_INTERVAL_MS } from '../../src/adapters/storage/lsm-tree/reclaimer.ts';
 import type { AppliedState, PeerMessage, StateInstall, StateRecord } from '../../src/core/index.ts';
 import { spansOf } from '../../src/core/index.ts';
-import { SnapshotReceiver } from '../../src/core/replication/transfer/snapshot-receiver.ts';
-import { SnapshotSender } from '../../src/core/replication/transfer/snapshot-sender.ts';
-import { ReadScheduler } from '../../src/core/replication/reads/read-scheduler.ts';
-import { Exports } from '../../src/core/requests/exports.ts';
+import { SnapshotReceiver } from '../../src/core/hosting/transfer/snapshot-receiver.ts';
+import { SnapshotSender } from '../../src/core/hosting/transfer/snapshot-sender.ts';
+import { ReadScheduler } from '../../src/core/scheduling/read-scheduler.ts';
+import { Exports } from '../../src/core/features/exports/exports.ts';
 import { installedRecord } from '../../src/core/state/group-state.ts';
 import { keyOf, KIB, MIB, numbers } from './lsm-tree/counted-tree.ts';
 

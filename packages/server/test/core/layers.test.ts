@@ -12,14 +12,36 @@ const LAYERS = {
     'state',
     'layout',
     'messages',
+    'scheduling',
     'replication',
+    'hosting',
     'requests',
     'features',
     'cluster',
     'node',
     'lab',
   ],
-  'server/src/core/features': ['transactions', 'snapshots', 'quotas', 'indexes', 'watch'],
+  'server/src/core/replication': [
+    'replication-protocol.ts',
+    'inputs',
+    'ticks',
+    'reads',
+    'contention',
+    'log-replica.ts',
+    'group-replica.ts',
+  ],
+  'server/src/core/features': [
+    'splits',
+    'memory',
+    'disk-space',
+    'transactions',
+    'quotas',
+    'indexes',
+    'exports',
+    'snapshots',
+    'watch',
+    'erasure',
+  ],
   'server/src/core/cluster': ['peers', 'redis-directory.ts', 'membership', 'changes'],
   'server/src/core/node': ['member', 'access', 'lifecycle', 'node.ts'],
   'server/src/core/state': [
@@ -154,10 +176,6 @@ describe("the server's core", () => {
   it('has only its entry points outside the folders', () => {
     const loose = readdirSync(root).filter((name) => name.endsWith('.ts'));
     expect(loose.sort()).toEqual(['default-node.ts', 'index.ts', 'internal.ts']);
-  });
-
-  it('has admission below the rest of replication', () => {
-    expect(importsIn(path.join(root, 'replication')).get('admission')).toEqual(new Set(['..']));
   });
 
   it("accesses a group's tables only in state/", () => {

@@ -7,7 +7,7 @@
 import { Writer } from '@kvorum/common';
 import type { PeerMessage, PeerMessageOf } from '../../src/core/index.ts';
 import { decodePeerFrame, writePeerMessage } from '../../src/core/index.ts';
-import { checksumAfter } from '../../src/core/replication/transfer/parts.ts';
+import { checksumAfter } from '../../src/core/hosting/transfer/parts.ts';
 import type { Mutator } from './mutator.ts';
 import { attempt } from './mutator.ts';
 import { heartbeatCodec, messageCodec, proofCodec } from './samples.ts';

@@ -313,7 +313,7 @@ export const storageBugs = [
     wrong: 'A repeated request for a part of a snapshot is answered with the next part under the same number.',
     scenario: 'repeated-parts',
     test: {
-      file: 'packages/server/test/core/replication/snapshots.test.ts',
+      file: 'packages/server/test/core/hosting/snapshots.test.ts',
       title: 'a lost or repeated part (snapshot-part) is asked for again',
     },
     edits: [

@@ -8,7 +8,7 @@
  *    overdraft.
  * 3. If none is free, the largest consumers are disconnected.
  * 4. If there are no such consumers, and even the planned ceiling is exceeded, memory is _full_: leaders refuse the
- *    commands that would take more (core/replication/admission/memory-guard.ts).
+ *    commands that would take more (core/features/memory/memory-guard.ts).
  *
  * State: the pressure, the last samples and the main thread's peak. Invariant: the watch has a timer only while memory
  * is short, or is being allocated near the budget.

@@ -7,7 +7,7 @@ import path from 'node:path';
 import type { Layout, NodeId } from '@kvorum/common';
 import { defaultLimits, defaultTimings, hostsOf } from '@kvorum/common';
 import type { StoredLog, TagFigures } from '../../core/index.ts';
-import { storedProgress } from '../../core/replication/split/progress.ts';
+import { storedProgress } from '../../core/features/splits/progress.ts';
 import { isTombstone } from '../../core/storage/tombstone.ts';
 import { checkFits, CorruptRecord, examineState, readIdentity, readStoredLayout } from '../../core/index.ts';
 import { systemClock } from '../process/system-clock.ts';

@@ -8,8 +8,8 @@
 import type { ExecuteRequest, GroupRequest, Layout, OperationType } from '@kvorum/common';
 import { refusal } from '../messages/replies.ts';
 import type { NextStage, Waiter } from '../messages/waiter.ts';
-import type { DiskGuard } from '../replication/admission/disk-guard.ts';
-import type { MemoryGuard } from '../replication/admission/memory-guard.ts';
+import type { DiskGuard } from './disk-space/disk-guard.ts';
+import type { MemoryGuard } from './memory/memory-guard.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
 import type { DiskSpace } from '../storage/storage-ports.ts';
 import type { QuotaGuard } from './quotas/quota-guard.ts';

@@ -13,12 +13,12 @@ import { storedApplied } from '../state/group-state.ts';
 import { isRepeat } from '../state/growing-commands.ts';
 import type { StateRecord } from '../storage/storage-ports.ts';
 import type { Applier } from './applier.ts';
-import type { ColdWrites } from './admission/cold-writes.ts';
+import type { ColdWrites } from './cold-writes.ts';
 import type { ExpiryPacer } from './ticks/expiry-pacer.ts';
 import { entriesAfter } from './log-view.ts';
 import { canLoad, splitsIn } from './inputs/peer-input.ts';
 import type { AppliedState, LogSeat } from './replication-protocol.ts';
-import type { Cuts } from './split/cuts.ts';
+import type { Cuts } from './cuts.ts';
 import type { TickSchedule } from './ticks/tick-schedule.ts';
 
 /** The applied state of a log replica, with what it offers its node beyond the public interface. */

@@ -20,7 +20,7 @@ import { Prefetcher } from '../storage/prefetcher.ts';
 import { LookAhead } from './look-ahead.ts';
 import type { Proposals } from './proposals.ts';
 import type { LogSeat } from './replication-protocol.ts';
-import type { Cuts } from './split/cuts.ts';
+import type { Cuts } from './cuts.ts';
 
 /** The time that decided entries may wait for the disk before their replica counts as lagging. */
 const LAG_MS_MAX = 500;

@@ -19,8 +19,8 @@ import type {
 import { hostsOf, isRead, NumberMap, operationsIn } from '@kvorum/common';
 import { extended } from '@kvorum/common/internal';
 import type { LogTypes, Term } from '@kvorum/consensus';
-import { IntentWaits } from './admission/intent-waits.ts';
-import { Reservations } from './admission/reservations.ts';
+import { IntentWaits } from './contention/intent-waits.ts';
+import { Reservations } from './contention/reservations.ts';
 import { noAnswer } from '../messages/replies.ts';
 import type { TimeMessage } from '../messages/time-protocol.ts';
 import type { LogState } from './applied-view.ts';
@@ -42,7 +42,7 @@ import type {
 } from './replication-protocol.ts';
 import type { ClockReading } from '../storage/time-stamp.ts';
 import type { Waiter } from '../messages/waiter.ts';
-import type { Cuts } from './split/cuts.ts';
+import type { Cuts } from './cuts.ts';
 import type { TickNeed } from './ticks/ticker.ts';
 
 export type { Waiter };

@@ -7,7 +7,7 @@
  * each proposal is answered once. It gets its result if this replica led without interruption until the proposal was
  * decided, or transferred leadership and still saw it decided. Otherwise it gets `outcome-unknown`.
  */
-import type { GroupLayout, GroupReply, GroupRequest, LogFields, NodeId, Served, Writer } from '@kvorum/common';
+import type { GroupLayout, GroupReply, GroupRequest, Limits, LogFields, NodeId, Served, Writer } from '@kvorum/common';
 import { Arena, decodeAll, DecodeError, operationsIn, Reader } from '@kvorum/common';
 import { encodeAll } from '@kvorum/common/internal';
 import type {
@@ -29,7 +29,7 @@ import { GroupState } from '../state/group-state.ts';
 import { AppliedView } from './applied-view.ts';
 import { Applier } from './applier.ts';
 import { assign } from './assignment.ts';
-import { ColdWrites } from './admission/cold-writes.ts';
+import { ColdWrites } from './cold-writes.ts';
 import { checkedStep } from './checked-step.ts';
 import { DecisionGate } from './decision-gate.ts';
 import { BatchedApply } from './inputs/batched-apply.ts';
@@ -47,8 +47,7 @@ import { ReadQueue } from './reads/read-queue.ts';
 import { RedundantRounds } from './inputs/redundant-rounds.ts';
 import type { LogPosition, LogSeat, LogView, Outcome, Replica, ReplicaEffects } from './replication-protocol.ts';
 import type { ReplicaEvent, ReplicaInput, ReplicaSeat } from './replication-protocol.ts';
-import { unflushedBytesMaxInSplit } from './split/copy-pace.ts';
-import { Cuts } from './split/cuts.ts';
+import { Cuts } from './cuts.ts';
 import type { DowntimeCredit } from './ticks/downtime-credit.ts';
 import type { TickNeed } from './ticks/ticker.ts';
 import { TickSchedule } from './ticks/tick-schedule.ts';
@@ -699,4 +698,13 @@ export class LogReplica<T extends LogTypes> implements Replica {
   purposeAt(bytes: Uint8Array, start: number): MessagePurpose {
     return this.#codec.readPurpose?.(new Reader(bytes, start)) ?? 'other';
   }
+}
+
+/**
+ * The lower limit on a group's unflushed changes while a split is prepared. Writes that reach the limit wait for a
+ * whole flush and its debt (copy-pace.ts), and the cut waits for up to two flushes, so flushes must stay small. A flush
+ * is due below the limit.
+ */
+function unflushedBytesMaxInSplit({ unflushedBytesMax, flushBytes }: Limits): number {
+  return Math.max(unflushedBytesMax / 4, Math.min(unflushedBytesMax, 4 * flushBytes));
 }

@@ -9,9 +9,9 @@ import type { EntryHeader } from '../state/batch.ts';
 import type { ChangeSink } from '../state/change-sink.ts';
 import { unwatched } from '../state/change-sink.ts';
 import type { GroupCounts } from '../support/group-limits.ts';
-import type { ReadScheduler } from './reads/read-scheduler.ts';
+import type { ReadScheduler } from '../scheduling/read-scheduler.ts';
 import type { ClockReading } from '../storage/time-stamp.ts';
-import type { WorkBudget } from './work-budget.ts';
+import type { WorkBudget } from '../scheduling/work-budget.ts';
 
 export interface NodeServices extends GroupCounts {
   /** Takes the changes of the applied state. */

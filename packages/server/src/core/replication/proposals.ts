@@ -8,7 +8,7 @@
 import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common';
 import { CommandCursor, NumberMap } from '@kvorum/common';
 import type { Elapsed, LoggedCommand, EntryHeader } from '../state/batch.ts';
-import { encodeBatch, loggedBytes, loggedCount } from '../state/batch.ts';
+import { encodeBatch, loggedBytes, loggedCount, noTime } from '../state/batch.ts';
 import type { CutCommand } from '../state/cut-command.ts';
 import { isBareRenewal } from '../state/leases/renewal-forecast.ts';
 import type { GroupLimits } from '../support/group-limits.ts';
@@ -39,7 +39,6 @@ interface Proposed {
 export const NO_TICKET = -1;
 
 const none: readonly never[] = [];
-export const noTime: Elapsed = { elapsedMs: 0, outageMs: 0 };
 
 /** A replica applies an entry within one turn, so each batch of a prefix delete begins an entry. */
 function isRangeDelete(request: LoggedCommand): boolean {

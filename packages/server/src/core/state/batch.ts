@@ -71,6 +71,8 @@ export interface Elapsed {
   readonly outageMs: number;
 }
 
+export const noTime: Elapsed = { elapsedMs: 0, outageMs: 0 };
+
 /** What the proposer of an entry knows of the cluster. @internal */
 export interface EntryHeader {
   /** Annotates the entry's changes in the history, and decides nothing. */

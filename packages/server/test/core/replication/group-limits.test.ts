@@ -5,9 +5,9 @@ import { toGroup } from '@kvorum/test-support/core/secured-cluster';
 import { b } from '@kvorum/test-support/core/values';
 import { describe, expect, it, vi } from 'vitest';
 import { limitsWithin } from '../../../src/config/memory-shares.ts';
-import { KeyHolds } from '../../../src/core/replication/admission/key-holds.ts';
-import { ReservationGaps } from '../../../src/core/replication/admission/reservation-gaps.ts';
-import { Reservations } from '../../../src/core/replication/admission/reservations.ts';
+import { KeyHolds } from '../../../src/core/replication/contention/key-holds.ts';
+import { ReservationGaps } from '../../../src/core/replication/contention/reservation-gaps.ts';
+import { Reservations } from '../../../src/core/replication/contention/reservations.ts';
 import { GroupLimits } from '../../../src/core/support/group-limits.ts';
 import { fitToVolume } from '../../../src/core/storage/fit-to-volume.ts';
 

@@ -8,7 +8,7 @@ import { grant, GROUP, leased, lock, names, putAll, putWith, renew, ttl } from '
 import { toGroup } from '@kvorum/test-support/core/secured-cluster';
 import { b, historyOf, put } from '@kvorum/test-support/core/values';
 import type { GroupView, NodeOptions } from '../../../src/core/index.ts';
-import { DiskGuard } from '../../../src/core/replication/admission/disk-guard.ts';
+import { DiskGuard } from '../../../src/core/features/disk-space/disk-guard.ts';
 import { GroupReplica } from '../../../src/core/replication/group-replica.ts';
 
 const PORTS = [1, 2, 3];

@@ -17,7 +17,7 @@ import {
 import { b, put } from '@kvorum/test-support/core/values';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { GroupLimits } from '../../../src/core/support/group-limits.ts';
-import { Reservations } from '../../../src/core/replication/admission/reservations.ts';
+import { Reservations } from '../../../src/core/replication/contention/reservations.ts';
 import { checkedStep } from '../../../src/core/replication/checked-step.ts';
 import { EntryContext } from '../../../src/core/state/entry-context.ts';
 import { DeadlineQueue } from '../../../src/core/state/expiry/deadline-queue.ts';

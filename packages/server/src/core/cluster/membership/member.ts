@@ -5,7 +5,7 @@
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { Heartbeats } from '../peers/heartbeats.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
-import type { Shadows } from '../../replication/split/shadows.ts';
+import type { Shadows } from '../../features/splits/shadows.ts';
 import type { Router } from '../../requests/router.ts';
 import type { NodeRecord } from '../../storage/storage-ports.ts';
 import type { Identity } from './identity.ts';

@@ -17,7 +17,7 @@
 import type { Clock, GroupId, Logger, NodeId } from '@kvorum/common';
 import { nodeNames, needsRaise } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../../messages/peer-protocol.ts';
-import type { Flusher } from '../../replication/flush/flusher.ts';
+import type { Flusher } from '../../hosting/flusher.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import { describeBytes } from '../../storage/describe-bytes.ts';
 import type { RebuildStorage } from '../../storage/rebuild-storage.ts';

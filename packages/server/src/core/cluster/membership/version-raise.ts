@@ -19,7 +19,7 @@ import { clusterVersionOf, hostsOf, METADATA_GROUP } from '@kvorum/common';
 import { intendedMembers, needsRaise, SERVED_VERSION_MIN } from '@kvorum/common/internal';
 import { majorityOf } from '@kvorum/consensus';
 import { describeWait } from '../../layout/cluster-version.ts';
-import type { ReplicaSet } from '../../replication/replica-set.ts';
+import type { ReplicaSet } from '../../hosting/replica-set.ts';
 import type { HeartbeatReplies, PeerLiveness } from '../peers/liveness.ts';
 import type { LayoutManager } from './layout-manager.ts';
 

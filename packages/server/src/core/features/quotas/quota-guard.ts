@@ -25,7 +25,7 @@ import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { NextStage, Waiter } from '../../messages/waiter.ts';
 import { soleCommand, soleOutcome } from '../../messages/sole-command.ts';
 import { notLeader, refusal } from '../../messages/replies.ts';
-import { refuseUnlessRepeat } from '../../replication/admission/refuse-unless-repeat.ts';
+import { refuseUnlessRepeat } from '../../requests/refuse-unless-repeat.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
 import type { MoveCount } from '../../state/usage/growth.ts';
 import { Growth, writesOf } from '../../state/usage/growth.ts';

@@ -1,5 +1,5 @@
 import type { Clock, GroupId, GroupRequest, Layout, NodeId } from '@kvorum/common';
-import type { Flusher } from '../../replication/flush/flusher.ts';
+import type { Flusher } from '../../hosting/flusher.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
 

@@ -1,7 +1,7 @@
 /** What the parts of cluster snapshots need from their node, and the rules that both sides share. */
 import type { Clock, GroupId, GroupRequest, Layout, NodeId, Settings } from '@kvorum/common';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
-import type { ReadScheduler } from '../../replication/reads/read-scheduler.ts';
+import type { ReadScheduler } from '../../scheduling/read-scheduler.ts';
 import type { Refused } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
 import type { PinMessage } from '../../messages/pin-protocol.ts';

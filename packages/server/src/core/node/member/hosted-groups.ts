@@ -11,7 +11,7 @@ import type { HeartbeatReplies } from '../../cluster/peers/liveness.ts';
 import type { WatchHub } from '../../features/watch/watch-hub.ts';
 import { removalOf } from '../../layout/roster.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
-import type { Exports } from '../../requests/exports.ts';
+import type { Exports } from '../../features/exports/exports.ts';
 import type { Router } from '../../requests/router.ts';
 import { GroupLimits } from '../../support/group-limits.ts';
 import { fitToVolume } from '../../storage/fit-to-volume.ts';

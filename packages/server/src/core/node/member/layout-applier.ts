@@ -11,7 +11,7 @@ import type { Heartbeats } from '../../cluster/peers/heartbeats.ts';
 import type { PeerLiveness } from '../../cluster/peers/liveness.ts';
 import type { FirstCounts } from '../../features/quotas/first-counts.ts';
 import { reconcile } from '../../layout/reconcile.ts';
-import type { ReplicaSet } from '../../replication/replica-set.ts';
+import type { ReplicaSet } from '../../hosting/replica-set.ts';
 import type { Router } from '../../requests/router.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import type { PeerDispatcher } from './peer-dispatch.ts';

@@ -6,7 +6,7 @@
  * started. Invariant: evidence expires, so a node that was paused or cut off must prove both again.
  */
 import type { Clock, GroupId, Layout, NodeId, Timings } from '@kvorum/common';
-import { CatchUp } from '../../replication/catch-up.ts';
+import { CatchUp } from './catch-up.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 
 export interface FitnessHost {

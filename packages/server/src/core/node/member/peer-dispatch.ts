@@ -19,10 +19,10 @@ import type { Heartbeats } from '../../cluster/peers/heartbeats.ts';
 import type { Complaints } from '../../cluster/peers/complaints.ts';
 import type { PeerLiveness } from '../../cluster/peers/liveness.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
-import type { SnapshotReceiver } from '../../replication/transfer/snapshot-receiver.ts';
-import type { SnapshotSender } from '../../replication/transfer/snapshot-sender.ts';
-import type { DiskGuard } from '../../replication/admission/disk-guard.ts';
-import type { MemberBudgets } from '../../replication/admission/member-budgets.ts';
+import type { SnapshotReceiver } from '../../hosting/transfer/snapshot-receiver.ts';
+import type { SnapshotSender } from '../../hosting/transfer/snapshot-sender.ts';
+import type { DiskGuard } from '../../features/disk-space/disk-guard.ts';
+import type { MemberBudgets } from '../../features/memory/member-budgets.ts';
 import type { Router } from '../../requests/router.ts';
 import type { ClusterSnapshots } from '../../features/snapshots/cluster-snapshots.ts';
 

@@ -26,9 +26,9 @@ import { mayReadInRestore, RESTORE_UNFINISHED } from '../../state/restore-gate.t
 import type { LogTime, QueryTime } from '../../state/state-machine.ts';
 import { COLD, isWarm } from '../../storage/cold-read.ts';
 import type { Prefetcher } from '../../storage/prefetcher.ts';
-import { continueRun } from './page-runs.ts';
-import type { ReadClaim, ReadSource } from './read-scheduler.ts';
-import { isRangeQuery, ReadScheduler } from './read-scheduler.ts';
+import { continueRun } from '../../scheduling/page-runs.ts';
+import type { ReadClaim, ReadSource } from '../../scheduling/read-scheduler.ts';
+import { isRangeQuery, ReadScheduler } from '../../scheduling/read-scheduler.ts';
 import type { LogSeat } from '../replication-protocol.ts';
 
 interface Read {

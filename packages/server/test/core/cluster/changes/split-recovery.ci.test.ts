@@ -3,7 +3,7 @@ import { plannedCountsOf } from '@kvorum/common/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { BackupRig, KEYS } from '@kvorum/test-support/core/backup-rig';
 import type { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
-import { Shadows } from '../../../../src/core/replication/split/shadows.ts';
+import { Shadows } from '../../../../src/core/features/splits/shadows.ts';
 import { expectKeys, filled, hideFromThird, markRestore, recoverWithout, splitWithoutThird } from './split-rig.ts';
 
 function expectThirdToRecover(cluster: MemoryCluster, partitions: number): void {

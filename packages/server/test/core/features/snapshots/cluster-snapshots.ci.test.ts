@@ -17,7 +17,7 @@ import {
 import { grant, leaseId, link, renew } from '@kvorum/test-support/core/rig';
 import { b, text } from '@kvorum/test-support/core/values';
 import type { PeerMessage } from '../../../../src/core/index.ts';
-import { ReadScheduler } from '../../../../src/core/replication/reads/read-scheduler.ts';
+import { ReadScheduler } from '../../../../src/core/scheduling/read-scheduler.ts';
 import { PinReads } from '../../../../src/core/features/snapshots/pin-reads.ts';
 import { errorOf, isStep, SnapshotRig } from './snapshot-rig.ts';
 

@@ -5,7 +5,7 @@ import { at, MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import type { Check } from '../../../../src/adapters/http/probes.ts';
 import { catchUpCheck, servingChecks } from '../../../../src/adapters/http/probes.ts';
 import type { ProcessMetrics } from '../../../../src/adapters/process/process-metrics.ts';
-import { CatchUp } from '../../../../src/core/replication/catch-up.ts';
+import { CatchUp } from '../../../../src/core/node/member/catch-up.ts';
 import { nodeProbes } from '../../../../src/wiring/node-probes.ts';
 
 function setUp(size = 3) {

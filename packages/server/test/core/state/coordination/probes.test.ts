@@ -17,7 +17,7 @@ import {
 } from '@kvorum/test-support/core/rig';
 import { add, b, cas, casVersion, put, remove } from '@kvorum/test-support/core/values';
 import { encodeBatch } from '../../../../src/core/index.ts';
-import { IntentWaits } from '../../../../src/core/replication/admission/intent-waits.ts';
+import { IntentWaits } from '../../../../src/core/replication/contention/intent-waits.ts';
 import { PinnedGroup } from '../../../../src/core/features/snapshots/pinned-group.ts';
 import { keyLock } from '../../../../src/core/state/intents/lock-set.ts';
 import { Prefetcher } from '../../../../src/core/storage/prefetcher.ts';

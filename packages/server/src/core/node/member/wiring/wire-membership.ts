@@ -10,7 +10,7 @@ import { Heartbeats } from '../../../cluster/peers/heartbeats.ts';
 import { PeerLiveness } from '../../../cluster/peers/liveness.ts';
 import { ReadStalls } from '../../../cluster/peers/read-stalls.ts';
 import type { PeerMessage } from '../../../messages/peer-protocol.ts';
-import { ReplicaSet } from '../../../replication/replica-set.ts';
+import { ReplicaSet } from '../../../hosting/replica-set.ts';
 import type { Wiring } from './wiring.ts';
 
 export type MembershipParts = ReturnType<typeof wireMembership>;

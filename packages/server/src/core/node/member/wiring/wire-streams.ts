@@ -5,9 +5,9 @@ import { ClusterSnapshots } from '../../../features/snapshots/cluster-snapshots.
 import type { SnapshotHost } from '../../../features/snapshots/snapshot-host.ts';
 import { expired } from '../../../features/snapshots/snapshot-host.ts';
 import { WatchHub } from '../../../features/watch/watch-hub.ts';
-import { Eraser } from '../../../replication/flush/eraser.ts';
+import { Eraser } from '../../../features/erasure/eraser.ts';
 import type { Waiter } from '../../../replication/group-replica.ts';
-import { Exports } from '../../../requests/exports.ts';
+import { Exports } from '../../../features/exports/exports.ts';
 import type { SharedHost } from './shared-host.ts';
 import type { RequestParts } from './wire-requests.ts';
 import type { Wiring } from './wiring.ts';

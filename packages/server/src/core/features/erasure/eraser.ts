@@ -1,0 +1,313 @@
+/**
+ * Erases purged values from this node's files, once its replicas have dropped them from their states (purge-table.ts).
+ *
+ * 1. An erasure is due when a replica has completed a newer purge than the last erasure covered, or when a replica,
+ *    which may have missed a purge, was deleted since. The erasure rewrites the files of all groups, so it waits a
+ *    while for the other groups. It also waits several times as long as the last rewrite took, so that consecutive
+ *    purges share one.
+ * 2. The node flushes its states, and compacts the log of each purged group up to what the group has applied. A leader
+ *    first waits a while for its live followers, which would otherwise need replica snapshots.
+ * 3. The storages rewrite their files without garbage.
+ * 4. A node record notes the purges that the erasure has covered.
+ * 5. After a minute without purges, moves or unhealthy replicas, the node confirms the record: no replica has missed
+ *    those purges. Every purge goes to all groups, so a recorded replica will reveal the next one. While the node has
+ *    such a replica, moves need no erasure.
+ *
+ * State: that record, and the erasure in progress. Invariant: an erasure stays due until step 4, so an interrupted one
+ * starts over.
+ */
+import type { GroupId, Layout, Logger, NodeId, Version } from '@kvorum/common';
+import { METADATA_GROUP, PARTITIONS_MAX } from '@kvorum/common';
+import type { ErasureStatus } from '@kvorum/common/internal';
+import { needsRaise } from '@kvorum/common/internal';
+import type { PurgedFiles } from '../../storage/disposal.ts';
+import type { Scrub } from '../../storage/scrub.ts';
+import { readSealed, seal } from '../../storage/sealed-record.ts';
+import type { NodeRecords } from '../../storage/storage-ports.ts';
+import type { Flusher } from '../../hosting/flusher.ts';
+import type { GroupReplica } from '../../replication/group-replica.ts';
+
+interface EraserPorts {
+  readonly logger: Logger;
+  readonly purgedFiles?: PurgedFiles;
+  readonly scrub?: Scrub | undefined;
+  readonly nodeRecords?: NodeRecords;
+}
+
+interface EraserHost {
+  readonly self: NodeId;
+  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  readonly flusher: Pick<Flusher, 'flushAll' | 'trimLogs'>;
+  layout(): Layout;
+  /** The groups whose replica is closed and not deleted yet. */
+  leftovers(): readonly GroupId[];
+  isFetching(): boolean;
+  isAlive(node: NodeId): boolean;
+  whenCommitted(done: () => void): void;
+  /**
+   * Names the open cluster snapshots, exports and outgoing transfers. Each keeps the files open that existed when it
+   * began.
+   */
+  readers(): readonly string[];
+}
+
+/** What an erasure does for one data group. */
+interface Target {
+  readonly replica: GroupReplica;
+  /** The purge that the replica had completed. */
+  readonly purge: Version;
+  /** The position below which log entries may hold purged values. */
+  readonly index: number;
+}
+
+const RECORD = 'erased';
+const RECORD_FORMAT = 1;
+
+/** How long a due erasure waits at most for other purges and for moves, and then for followers. */
+const WAIT_ROUNDS_MAX = 300;
+/**
+ * The age from which a purge is old, and the longest wait of its erasure. Nobody waits for an old purge, and every
+ * replica that a rebalance moves carries its record, so its erasure may wait longer.
+ */
+const OLD_PURGE = { ageMs: 3_600_000, waitRoundsMax: 36_000 };
+const CONFIRM_ROUNDS = 600;
+/** The first pause after a lack of space. Each further one is twice as long. */
+const RETRY_ROUNDS_MIN = 100;
+/** The pause after a rewrite, as a multiple of its duration. */
+const PAUSE_FACTOR = 3;
+const PAUSE_ROUNDS_MAX = 6000;
+
+export class Eraser {
+  readonly #ports: EraserPorts;
+  readonly #host: EraserHost;
+  /** The data groups that had data on the node at its last erasure, each with the purge that it had completed. */
+  #erased: ReadonlyMap<GroupId, Version> = new Map();
+  /** Counts up to `CONFIRM_ROUNDS`, which confirms `#erased`. */
+  #calmRounds = 0;
+  #targets: ReadonlyMap<GroupId, Target> | undefined;
+  /**
+   * The data groups that awaited deletion when the targets were taken. The erasure leaves their records in the files.
+   */
+  #spared: readonly GroupId[] = [];
+  #isRewriting = false;
+  /** The rounds that the current step has waited. */
+  #waitedRounds = 0;
+  /** The pause before a retry; 0 unless the erasure in progress has lacked space. */
+  #retryRounds = 0;
+  /** The rounds left in the pause between erasures. It grows during a rewrite, and counts down afterwards. */
+  #pauseRounds = 0;
+  /** Whether the files may hold data; false once a drained node has erased. */
+  #mayHoldData = true;
+  /** The readers that were open at the end of the last erasure. */
+  #oldReaders: readonly string[] = [];
+  #setAside: readonly string[];
+  #isStopped = false;
+
+  /** Throws CorruptRecord or UnknownFormat. */
+  constructor(ports: EraserPorts, host: EraserHost) {
+    this.#ports = ports;
+    this.#host = host;
+    const record = ports.nodeRecords?.read(RECORD);
+    if (record !== undefined)
+      readSealed(record, 'the record of the last erasure', RECORD_FORMAT, (reader) => {
+        this.#erased = new Map(reader.list(PARTITIONS_MAX, (r) => [r.uint(), r.uint()] as const));
+        if (reader.remaining > 0 && reader.bool()) this.#calmRounds = CONFIRM_ROUNDS;
+      });
+    this.#setAside = ports.purgedFiles?.setAsideFolders() ?? [];
+  }
+
+  /** The progress of erasure; undefined on a node that knows of no purge, unless it is drained. */
+  get status(): ErasureStatus | undefined {
+    const groups = this.#replicas().flatMap((replica) => {
+      const { group, logState } = replica;
+      const purges = logState?.coordination?.purges;
+      if (logState === undefined || purges === undefined || purges.latest === 0) return [];
+      const erased = this.#ports.purgedFiles === undefined ? purges.completed : this.#erasedPurgeOf(replica);
+      return { group, erasedThrough: erased >= purges.latest ? logState.revision : Math.min(erased, purges.completed) };
+    });
+    if (groups.length === 0 && this.#erased.size === 0 && !this.#isDrained()) return undefined;
+    if (this.#setAside.length > 0) this.#setAside = this.#ports.purgedFiles?.setAsideFolders() ?? [];
+    const readers = this.#host
+      .readers()
+      .filter((name) => this.#targets !== undefined || this.#oldReaders.includes(name));
+    return {
+      groups,
+      hasFormerReplicas: this.#host.leftovers().length > 0 || this.#hasDeletedData(),
+      lacksSpace: this.#retryRounds > 0,
+      isBlocked: this.#isBlocked() && readers.length > 0,
+      readers,
+      setAside: this.#setAside,
+    };
+  }
+
+  onHeartbeatRound(): void {
+    const { purgedFiles } = this.#ports;
+    if (purgedFiles === undefined || this.#isBlocked()) return;
+    const change = this.#isRewriting ? PAUSE_FACTOR : -1;
+    this.#pauseRounds = Math.max(0, Math.min(this.#pauseRounds + change, PAUSE_ROUNDS_MAX));
+    if (this.#isRewriting) return;
+    if (this.#targets === undefined) this.#beginIfDue();
+    else if (this.#retryRounds > 0) this.#retry(this.#targets, purgedFiles);
+    else this.#compactLogs(this.#targets, purgedFiles);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  #replicas(): GroupReplica[] {
+    return [...this.#host.replicas.values()].filter(({ group }) => group !== METADATA_GROUP);
+  }
+
+  #isBlocked(): boolean {
+    return this.#isRewriting && this.#ports.purgedFiles?.awaitsReaders() === true;
+  }
+
+  /** Whether the node has no data groups, and so hears of no purge. */
+  #isDrained(): boolean {
+    return this.#ports.purgedFiles !== undefined && this.#replicas().length === 0;
+  }
+
+  /** Whether the files may hold purged values of replicas that are gone. */
+  #hasDeletedData(): boolean {
+    if (this.#isDrained() && this.#mayHoldData) return true;
+    return !this.#isConfirmed() && [...this.#erased.keys()].some((group) => !this.#host.replicas.has(group));
+  }
+
+  #isConfirmed(): boolean {
+    return this.#calmRounds === CONFIRM_ROUNDS && this.#replicas().some(({ group }) => this.#erased.has(group));
+  }
+
+  /**
+   * The latest purge whose values are absent from the files. A replica that was received long after its purge never
+   * held them.
+   */
+  #erasedPurgeOf(replica: GroupReplica): Version {
+    return (
+      this.#erased.get(replica.group) ?? (this.#isConfirmed() && hasOnlyOldPurges(replica) ? completedBy(replica) : 0)
+    );
+  }
+
+  /** Begins an erasure if one is due (steps 1 and 2). */
+  #beginIfDue(): void {
+    const host = this.#host;
+    const replicas = this.#replicas();
+    const layout = host.layout();
+    if (needsRaise(layout)) return;
+    this.#mayHoldData ||= replicas.length > 0;
+    const leftovers = host.leftovers();
+    const hasDeleted = leftovers.length === 0 && this.#hasDeletedData();
+    const isDue = hasDeleted || replicas.some((replica) => completedBy(replica) > this.#erasedPurgeOf(replica));
+    const isPurging = replicas.some(({ logState }) => logState?.coordination?.purges.isSweeping === true);
+    const isSettled = !isPurging && !host.isFetching() && layout.goal === undefined;
+    this.#confirm(isSettled && !isDue && leftovers.length === 0 && replicas.every(({ healthy }) => healthy));
+    // A removed node erases all its data anyway.
+    if (!isDue || !layout.nodes.some(({ id }) => id === host.self)) return;
+    const waitRoundsMax =
+      !this.#isDrained() && replicas.every(hasOnlyOldPurges) ? OLD_PURGE.waitRoundsMax : WAIT_ROUNDS_MAX;
+    this.#waitedRounds += 1;
+    if (this.#pauseRounds > 0 || this.#waitedRounds <= (isSettled ? 1 : waitRoundsMax)) return;
+    this.#waitedRounds = 0;
+    const targetOf = (replica: GroupReplica): Target => {
+      const purge = completedBy(replica);
+      const index = purge > (this.#erased.get(replica.group) ?? 0) ? (replica.logState?.index ?? 0) : 0;
+      return { replica, purge, index };
+    };
+    this.#targets = new Map(replicas.map((replica) => [replica.group, targetOf(replica)]));
+    this.#spared = leftovers.filter((group) => group !== METADATA_GROUP);
+    host.flusher.flushAll(() => undefined);
+  }
+
+  /**
+   * Compacts the logs of the targets. A log is compacted only after the flush, and not while a replica snapshot needs
+   * its entries.
+   */
+  #compactLogs(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles): void {
+    const host = this.#host;
+    this.#waitedRounds += 1;
+    const left = [...targets.values()].filter(({ replica, index }) => (replica.log?.compactedIndex ?? 0) < index);
+    if (left.some(({ replica }) => host.replicas.get(replica.group) !== replica)) this.#reset();
+    else if (left.length > 0) host.flusher.trimLogs((group) => this.#trimIndexOf(targets.get(group)));
+    else this.#rewrite(targets, files);
+  }
+
+  #trimIndexOf(target: Target | undefined): number {
+    if (target === undefined) return 0;
+    const { replica, index } = target;
+    const isBehind = (node: NodeId): boolean =>
+      this.#host.isAlive(node) && (replica.log?.acceptedIndexOf?.(node) ?? index) < index;
+    return this.#waitedRounds <= WAIT_ROUNDS_MAX && replica.hosts.some(isBehind) ? 0 : index;
+  }
+
+  /** Rewrites the files (step 3). */
+  #rewrite(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles): void {
+    this.#isRewriting = true;
+    const done = (isErased: boolean): void => this.#end(targets, files, isErased);
+    this.#host.whenCommitted(() => this.#isStopped || files.erase(done, this.#retryRounds > 0));
+  }
+
+  /**
+   * Repeats a failed rewrite after its pause. A new purge starts over at once, because an operator who has freed space
+   * repeats the purge.
+   */
+  #retry(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles): void {
+    this.#waitedRounds += 1;
+    if ([...targets.values()].some(({ replica, purge }) => completedBy(replica) > purge)) this.#reset();
+    else if (this.#waitedRounds > this.#retryRounds) this.#rewrite(targets, files);
+  }
+
+  #reset(): void {
+    this.#targets = undefined;
+    this.#waitedRounds = 0;
+    this.#retryRounds = 0;
+  }
+
+  /** Records the result of a rewrite, or schedules a retry (step 4). */
+  #end(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles, isErased: boolean): void {
+    if (this.#isStopped) return;
+    const { logger } = this.#ports;
+    this.#isRewriting = false;
+    if (!isErased) {
+      this.#waitedRounds = 0;
+      this.#retryRounds = Math.min(2 * this.#retryRounds || RETRY_ROUNDS_MIN, PAUSE_ROUNDS_MAX);
+      const message =
+        this.#ports.scrub?.isDamaged === true
+          ? 'a damaged file holds up the erasure of purged values; retrying'
+          : 'too little disk space to erase purged values; retrying. If this repeats, free some disk space';
+      return logger.warn(message, { event: 'purge.delayed' });
+    }
+    this.#reset();
+    this.#mayHoldData = targets.size > 0;
+    this.#oldReaders = this.#host.readers();
+    this.#setAside = files.setAsideFolders();
+    this.#erased = new Map(
+      [...targets.keys(), ...this.#spared].map((group) => [group, targets.get(group)?.purge ?? 0]),
+    );
+    this.#calmRounds = 0;
+    this.#writeRecord();
+    if (targets.size > 0) logger.info('the purged values are erased from the files', { event: 'purge.erased' });
+  }
+
+  /** Counts the calm rounds that confirm an erasure (step 5). */
+  #confirm(isCalm: boolean): void {
+    if (this.#erased.size === 0 || this.#calmRounds === CONFIRM_ROUNDS) return;
+    this.#calmRounds = isCalm ? this.#calmRounds + 1 : 0;
+    if (this.#isConfirmed()) this.#writeRecord();
+  }
+
+  #writeRecord(): void {
+    const value = seal(RECORD_FORMAT, (writer) =>
+      writer.list([...this.#erased], (w, [group, purge]) => w.uint(group).uint(purge)).bool(this.#isConfirmed()),
+    );
+    this.#ports.nodeRecords?.write([{ name: RECORD, value }], () => undefined);
+  }
+}
+
+function completedBy({ logState }: GroupReplica): Version {
+  return logState?.coordination?.purges.completed ?? 0;
+}
+
+function hasOnlyOldPurges({ logState }: GroupReplica): boolean {
+  const purges = logState?.coordination?.purges;
+  return purges === undefined || purges.latest === 0 || (logState?.logMs ?? 0) - purges.logMs > OLD_PURGE.ageMs;
+}

@@ -1,0 +1,330 @@
+/**
+ * Builds the shadows of a node's replicas: the states that their heirs will have after a split. See
+ * docs/internals/splits.md. A replica needs shadows while the layout prepares a split, or has committed one that the
+ * replica has not passed, and while it stands at a cut. Other shadows are dropped.
+ *
+ * The copy (copy.ts) runs between flushes at its pace (copy-pace.ts), and each flush is mirrored (mirror.ts). A short
+ * disk drops the shadows of a split in preparation. After the split's commit, or while a compaction may free space, it
+ * only pauses the copy.
+ *
+ * State: the cuts that replicas have reached, and the turn in progress. The progress is in the storage alone.
+ * Invariant: after every commit, a group's shadows are the division of its stored records below the cursor.
+ */
+import type { CancelTimer, Clock, GroupId, Layout, Logger, Settings } from '@kvorum/common';
+import { METADATA_GROUP } from '@kvorum/common';
+import type { Counts } from '@kvorum/common/internal';
+import { countsOf, plannedCountsOf } from '@kvorum/common/internal';
+import { Division, isCutFlush } from '../../state/division.ts';
+import { storedApplied } from '../../state/group-state.ts';
+import type { Flush, FlushSteps } from '../../storage/record-span.ts';
+import type { AppliedStateStorage, ReplicatedLogStorage } from '../../storage/storage-ports.ts';
+import type { Flusher, MirroredFlush } from '../../hosting/flusher.ts';
+import type { GroupReplica } from '../../replication/group-replica.ts';
+import { writeBytesWithin } from '../../hosting/transfer/part-sizer.ts';
+import type { CopySizes } from './copy.ts';
+import { copySteps } from './copy.ts';
+import { CopyPace } from './copy-pace.ts';
+import { mirrored } from './mirror.ts';
+import type { Progress } from './progress.ts';
+import { storedProgress } from './progress.ts';
+import type { SplitNeeds } from './split-needs.ts';
+import { bytesBeyond, RESERVES_KEPT, splitNeedsOf } from './split-needs.ts';
+
+interface ShadowPorts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly logStorage: Pick<ReplicatedLogStorage, 'space' | 'isFull'>;
+  readonly stateStorage: AppliedStateStorage;
+}
+
+export interface ShadowHost {
+  readonly settings: Settings;
+  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
+  readonly flusher: Pick<Flusher, 'runBetweenFlushes' | 'unwrittenBytes'>;
+  layout(): Layout;
+  /** The groups whose replica is closed and not deleted yet. */
+  leftovers(): readonly GroupId[];
+  wake(group: GroupId): void;
+}
+
+/** How far a node is with the layout's last split. */
+export interface ShadowReport {
+  readonly counts: Counts;
+  /** Whether every data replica has complete shadows for these counts, or has passed their cut. */
+  readonly isReady: boolean;
+  /** Whether the disk has stopped the copy. A split in preparation must then be cancelled. */
+  readonly isShortOfDisk: boolean;
+  readonly copiedBytes: number;
+  /** An estimate, and at least `copiedBytes`. */
+  readonly totalBytes: number;
+}
+
+/** The steps between two flushes that drop a replica's shadows or copy into them. */
+interface Turn {
+  readonly replica: GroupReplica;
+  /** Whether a replica snapshot has replaced the state that the steps were reading. */
+  isVoid: boolean;
+  pauseMs: number;
+}
+
+export class Shadows {
+  readonly #ports: ShadowPorts;
+  readonly #host: ShadowHost;
+  readonly #sizes: CopySizes;
+  readonly #pace: CopyPace;
+  /** The counts of the cut that each replica has reached, until its commit. */
+  readonly #cuts = new Map<GroupReplica, Counts>();
+  /** The groups whose shadows a commit in flight may drop. */
+  readonly #dropping = new Set<GroupId>();
+  /** The last layout under which the disk was too short for the copy. */
+  #shortUnder: Layout | undefined;
+  /** The last layout under which no replica had or needed shadows. */
+  #idleUnder: Layout | undefined;
+  #turn: Turn | undefined;
+  /** Defined during the pause before a turn. */
+  #cancelPause: CancelTimer | undefined;
+  #isStopped = false;
+
+  constructor(ports: ShadowPorts, host: ShadowHost) {
+    const { limits } = host.settings;
+    this.#ports = ports;
+    this.#host = host;
+    this.#sizes = {
+      chunkBytes: 2 * limits.snapshotChunkBytes,
+      commitBytes: Math.min(limits.flushBytes, writeBytesWithin(limits)),
+    };
+    this.#pace = new CopyPace(limits, this.#sizes.commitBytes);
+  }
+
+  /** `isSupported` says whether the storage has shadows, and all data replicas have a log and the built-in machine. */
+  get needs(): SplitNeeds & { readonly isSupported: boolean } {
+    const { stateStorage, logStorage } = this.#ports;
+    const { flusher, settings } = this.#host;
+    const isSupported = this.#dataReplicas().every((replica) => this.#canSplit(replica));
+    return { isSupported, ...splitNeedsOf(stateStorage, flusher.unwrittenBytes, logStorage.space, settings.limits) };
+  }
+
+  /** Undefined unless the layout prepares a split, or a replica has not passed the layout's last one. */
+  get report(): ShadowReport | undefined {
+    const layout = this.#host.layout();
+    const planned = plannedCountsOf(layout);
+    const counts = planned ?? countsOf(layout);
+    const behind = this.#dataReplicas().filter((replica) => replica.splits < counts.length - 1);
+    if (planned === undefined && behind.length === 0) return undefined;
+    const isReady = behind.every(({ group }) => this.isReady(group, counts));
+    const copiedBytes = behind.reduce((sum, { group }) => sum + (this.#progressOf(group)?.copiedBytes ?? 0), 0);
+    const parentBytes = isReady ? 0 : (this.#ports.stateStorage.liveBytes ?? 0) - copiedBytes;
+    const isShortOfDisk = this.#shortUnder === layout;
+    return { counts, isReady, isShortOfDisk, copiedBytes, totalBytes: Math.max(copiedBytes, parentBytes) };
+  }
+
+  /** Whether the group has complete shadows for these counts on disk. */
+  isReady(group: GroupId, counts: Counts): boolean {
+    const progress = this.#progressOf(group);
+    return progress !== undefined && progress.cursor === undefined && areEqual(progress.counts, counts);
+  }
+
+  /**
+   * Returns whether the replica may apply the cut to these counts, at which it stands. If not, it is woken once it may.
+   * Its shadows are kept from now on, whatever the layout says.
+   */
+  prepareCut(group: GroupId, counts: Counts): boolean {
+    const replica = this.#host.replicas.get(group);
+    if (replica === undefined || isBeingReplaced(replica)) return false;
+    this.#cuts.set(replica, counts);
+    if (this.isReady(group, counts)) return true;
+    this.#workAfter(0);
+    return false;
+  }
+
+  /** Whether the group's flushes wait for a copy, or are mirrored. */
+  slowsFlushesOf(group: GroupId): boolean {
+    return this.#isWorking() || this.#ports.stateStorage.shadowNote?.(group) !== undefined;
+  }
+
+  /** A replica snapshot has replaced the group's state, and with it the shadows. */
+  onInstalled(group: GroupId): void {
+    const replica = this.#host.replicas.get(group);
+    if (replica !== undefined) this.#cuts.delete(replica);
+    if (this.#turn?.replica.group === group) this.#turn.isVoid = true;
+    this.#idleUnder = undefined;
+  }
+
+  /** See `FlusherHost`. A flush that is not mirrored drops the shadows. */
+  mirror(replica: GroupReplica, flush: Flush, bytes: number): MirroredFlush {
+    if (this.#isWorking()) this.#keepAheadOf(bytes);
+    const { group } = replica;
+    const storage = this.#ports.stateStorage;
+    if (storage.shadowNote?.(group) === undefined && !isCutFlush(flush)) return flush;
+    const counts = this.#keptCountsOf(replica);
+    if (isCutFlush(flush) && (counts === undefined || !this.isReady(group, counts)))
+      throw new Error(`group ${group} has applied a cut without complete shadows`);
+    if (counts === undefined) return flush;
+    const own = mirrored(flush, { storage, division: this.#divisionOf(group, counts), has: (id) => this.#has(id) });
+    if (!isCutFlush(flush)) return own;
+    const flushed = (): void => {
+      this.#cuts.delete(replica);
+      this.#idleUnder = undefined;
+      own.flushed();
+    };
+    return { ...own, flushed };
+  }
+
+  onHeartbeatRound(): void {
+    if (!this.#isWorking() && (this.#cuts.size > 0 || this.#host.layout() !== this.#idleUnder)) this.#work();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelPause?.();
+  }
+
+  #isWorking(): boolean {
+    return this.#turn !== undefined || this.#cancelPause !== undefined;
+  }
+
+  /** Ends the pause if the copy falls behind a flush of this size. */
+  #keepAheadOf(flushedBytes: number): void {
+    this.#pace.onFlush(flushedBytes);
+    if (!this.#pace.isBehind) return;
+    this.#cancelPause?.();
+    this.#cancelPause = undefined;
+    this.#workAfter(0);
+  }
+
+  #workAfter(pauseMs: number): void {
+    if (this.#turn !== undefined || this.#isStopped) return;
+    this.#cancelPause ??= this.#ports.clock.setTimer(pauseMs, () => this.#work());
+  }
+
+  /** Begins the next turn. Replicas that stand at a cut come first, and get no pauses. */
+  #work(): void {
+    this.#cancelPause = undefined;
+    const { replicas, flusher } = this.#host;
+    for (const replica of this.#cuts.keys()) if (replicas.get(replica.group) !== replica) this.#cuts.delete(replica);
+    const layout = this.#host.layout();
+    const concerned = [...this.#cuts.keys(), ...this.#dataReplicas()].filter(
+      (each) => this.#neededCountsOf(each) !== undefined || this.#hasShadows(each),
+    );
+    this.#idleUnder = concerned.length === 0 && plannedCountsOf(layout) === undefined ? layout : undefined;
+    const replica = concerned.find((each) => !isBeingReplaced(each) && this.#hasWork(each));
+    if (replica === undefined) return this.#pace.onIdle();
+    const turn: Turn = { replica, isVoid: false, pauseMs: 0 };
+    this.#turn = turn;
+    const end = (): void => {
+      this.#turn = undefined;
+      if (this.#cuts.has(replica)) this.#host.wake(replica.group);
+      this.#workAfter(this.#cuts.size > 0 || this.#pace.isBehind ? 0 : turn.pauseMs);
+    };
+    flusher.runBetweenFlushes(replica, this.#steps(turn), () => turn.isVoid, end);
+  }
+
+  #hasWork(replica: GroupReplica): boolean {
+    const counts = this.#neededCountsOf(replica);
+    const progress = storedProgress(this.#ports.stateStorage, replica.group);
+    if (progress !== undefined && !areEqual(progress.counts, counts)) return true;
+    return counts !== undefined && this.#mayCopy(replica, counts);
+  }
+
+  #mayCopy(replica: GroupReplica, counts: Counts): boolean {
+    const isWanted = areEqual(counts, this.#neededCountsOf(replica)) && !this.isReady(replica.group, counts);
+    return isWanted && !this.#isShortOfDisk() && this.#hasRoom();
+  }
+
+  *#steps(turn: Turn): FlushSteps {
+    const { replica } = turn;
+    const { clock, stateStorage } = this.#ports;
+    const { group } = replica;
+    if (this.#keptCountsOf(replica) === undefined && this.#hasShadows(replica)) {
+      yield { type: 'write', records: [] };
+      return;
+    }
+    const counts = this.#neededCountsOf(replica);
+    if (counts === undefined || this.isReady(group, counts)) return;
+    const division = this.#divisionOf(group, counts);
+    do {
+      const startMs = clock.monotonicMs();
+      const copied = yield* copySteps(stateStorage, division, this.#sizes);
+      turn.pauseMs = this.#pace.pauseAfter(copied, startMs, clock.monotonicMs());
+    } while (this.#pace.isBehind && this.#mayCopy(replica, counts));
+  }
+
+  /**
+   * The counts of the replica's shadows, if it has some and still needs them. Otherwise the caller's commit drops them.
+   * No other commit of the group may be in flight.
+   */
+  #keptCountsOf(replica: GroupReplica): Counts | undefined {
+    const stored = storedProgress(this.#ports.stateStorage, replica.group)?.counts;
+    const isDropped = stored !== undefined && !areEqual(stored, this.#neededCountsOf(replica));
+    if (isDropped) this.#dropping.add(replica.group);
+    else this.#dropping.delete(replica.group);
+    return isDropped ? undefined : stored;
+  }
+
+  /** The counts after the replica's next split, if it needs shadows for one. */
+  #neededCountsOf(replica: GroupReplica): Counts | undefined {
+    const cut = this.#cuts.get(replica);
+    if (cut !== undefined) return cut;
+    const layout = this.#host.layout();
+    const planned = plannedCountsOf(layout);
+    const counts = planned ?? countsOf(layout);
+    const { splits } = replica;
+    // A child that is still empty has not even passed the split that made it.
+    if (splits >= counts.length - 1 || replica.group > (counts[splits] as number)) return undefined;
+    const isInPreparation = planned !== undefined && splits === planned.length - 2;
+    if (!this.#canSplit(replica) || (isInPreparation && this.#isShortOfDisk())) return undefined;
+    return counts.slice(0, splits + 2);
+  }
+
+  /** A shortage lasts for the whole preparation, because dropping the shadows frees the space again. */
+  #isShortOfDisk(): boolean {
+    const { logStorage, stateStorage, logger } = this.#ports;
+    const layout = this.#host.layout();
+    const wasShort = this.#shortUnder === layout;
+    if (wasShort && plannedCountsOf(layout) !== undefined) return true;
+    // A compaction holds space until it ends, and then frees its garbage too.
+    const mayRecover = stateStorage.isCompacting === true && logStorage.space?.isLow !== true;
+    const isShort = logStorage.isFull || !(this.#hasRoom() || mayRecover);
+    this.#shortUnder = isShort ? layout : undefined;
+    if (isShort && !wasShort)
+      logger.warn('too little disk space to split the partitions; free some disk space', { event: 'split.no-space' });
+    return isShort;
+  }
+
+  #hasRoom(): boolean {
+    return bytesBeyond(RESERVES_KEPT, this.#ports.logStorage.space) >= this.#sizes.commitBytes;
+  }
+
+  #progressOf(group: GroupId): Progress | undefined {
+    return this.#dropping.has(group) ? undefined : storedProgress(this.#ports.stateStorage, group);
+  }
+
+  #hasShadows({ group }: GroupReplica): boolean {
+    return this.#ports.stateStorage.shadowNote?.(group) !== undefined;
+  }
+
+  #canSplit({ logState }: GroupReplica): boolean {
+    return this.#ports.stateStorage.shadowNote !== undefined && logState?.coordination !== undefined;
+  }
+
+  #has(group: GroupId): boolean {
+    const isKnown = this.#host.replicas.has(group) || this.#host.leftovers().includes(group);
+    return isKnown || storedApplied(group, this.#ports.stateStorage).index > 0;
+  }
+
+  #divisionOf(group: GroupId, counts: Counts): Division {
+    return new Division(group, this.#host.layout().routing, counts);
+  }
+
+  #dataReplicas(): GroupReplica[] {
+    return [...this.#host.replicas.values()].filter(({ group }) => group !== METADATA_GROUP);
+  }
+}
+
+function isBeingReplaced({ applied }: GroupReplica): boolean {
+  return applied?.isBeingReplaced === true;
+}
+
+function areEqual(one: Counts, other: Counts | undefined): boolean {
+  return one.length === other?.length && one.every((count, at) => count === other[at]);
+}
