@@ -60,6 +60,7 @@ export type { WholeResult } from './keys/reads/whole-scan.ts';
 export type { KeyStep } from './core/procedures/large-transaction.ts';
 export { formOf } from './core/procedures/transaction-form.ts';
 export { forEachInSlices } from './calls/boundary/time-slices.ts';
+export { BoundedWriter, type Bounds, finishAll } from './calls/boundary/bounded-writer.ts';
 export { KeyQueue } from './calls/key-queue.ts';
 export { nextAction } from './core/procedures/contention.ts';
 export { bufferedBytesOf } from './coordination/watch/open-watch.ts';

@@ -9,11 +9,10 @@
  *    --overwrite together with --delete removes it.
  */
 import type { ScanResult, TtlResult } from '@kvorum/client';
-import { ageOf, hasExpired, storedValueOf } from '@kvorum/client/internal';
+import { ageOf, finishAll, hasExpired, storedValueOf } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { keyOfId, linkOf, pluralize } from '@kvorum/common/internal';
 import { fromBytes, parseItems, SavedCollection, toBytes } from '@kvorum/redis/internal';
-import { finishAll } from '../transfer/bounded-writer.ts';
 import { quote } from '../transfer/entry.ts';
 import type { Job } from './job.ts';
 import { IN_FLIGHT_MAX, nameOf, storedPrefixOf } from './job.ts';
@@ -51,7 +50,7 @@ async function* inBatches(pairs: AsyncIterable<Pair>): AsyncGenerator<Pair[], vo
   for await (const pair of pairs) {
     batch.push(pair);
     bytes += (pair.saved?.isLink ? COLLECTION_BYTES : 0) + (pair.live?.value.length ?? 0);
-    if (batch.length < IN_FLIGHT_MAX.keys && bytes < IN_FLIGHT_MAX.bytes) continue;
+    if (batch.length < IN_FLIGHT_MAX.writes && bytes < IN_FLIGHT_MAX.bytes) continue;
     yield batch;
     batch = [];
     bytes = 0;

@@ -1,16 +1,15 @@
 /** What the steps of one partial restore share. */
-import type { BackupFacts } from '@kvorum/client/internal';
+import type { BackupFacts, Bounds } from '@kvorum/client/internal';
 import type { Layout } from '@kvorum/common';
 import { nameStartOf } from '@kvorum/common/internal';
 import type { Target } from '@kvorum/redis/internal';
 import { databasePrefix, toBytes } from '@kvorum/redis/internal';
-import type { Bounds } from '../transfer/bounded-writer.ts';
 import type { PartOptions } from './options.ts';
 import type { Progress } from './progress.ts';
 import type { SavedPart } from './saved-part.ts';
 
 /** Bounds the memory of a partial restore, and the delay that it causes for other clients. */
-export const IN_FLIGHT_MAX: Bounds = { keys: 500, bytes: 1024 * 1024 };
+export const IN_FLIGHT_MAX: Required<Bounds> = { writes: 500, bytes: 1024 * 1024 };
 
 export interface Job {
   readonly options: PartOptions;

@@ -5,11 +5,10 @@
  * record of the restore, and a rerun plans whatever is left.
  */
 import { setTimeout } from 'node:timers/promises';
-import { ageOf, hasExpired, ttlAfter } from '@kvorum/client/internal';
+import { ageOf, BoundedWriter, hasExpired, ttlAfter } from '@kvorum/client/internal';
 import { KvorumError } from '@kvorum/common';
 import { fromBytes, SavedCollection, toBytes } from '@kvorum/redis/internal';
 import { isEntryKey, pluralize } from '@kvorum/common/internal';
-import { BoundedWriter } from '../transfer/bounded-writer.ts';
 import { quote } from '../transfer/entry.ts';
 import type { Job } from './job.ts';
 import { IN_FLIGHT_MAX, nameOf } from './job.ts';

@@ -1,9 +1,8 @@
 /** Turns the entries of an import into writes, and counts their outcomes. */
 import { KvorumError } from '@kvorum/common';
-import { asStored, storedValueOf } from '@kvorum/client/internal';
+import type { Bounds } from '@kvorum/client/internal';
+import { asStored, BoundedWriter, storedValueOf } from '@kvorum/client/internal';
 import type { CommandContext } from '../command.ts';
-import type { Bounds } from './bounded-writer.ts';
-import { BoundedWriter } from './bounded-writer.ts';
 import type { ImportCommand } from './options.ts';
 import { hasExpired, hasTtl, ttlNow } from './entry-expiry.ts';
 import type { Entry } from './entry.ts';
@@ -43,7 +42,7 @@ export class Tally {
 }
 
 const NAMED_KEYS_MAX = 5;
-const IN_FLIGHT_MAX: Bounds = { keys: 4000, bytes: 2 * 1024 * 1024 };
+const IN_FLIGHT_MAX: Bounds = { writes: 4000, bytes: 2 * 1024 * 1024 };
 
 /** The import of one key. */
 export interface Write {

@@ -22,6 +22,7 @@ import type { RestoredTtls } from './restored-ttls.ts';
 import { hasExpired, ttlAfter, UNCHANGED_TTLS } from './restored-ttls.ts';
 import { restoreMarks } from './saved-marks.ts';
 import { countUserKeys } from './key-counts.ts';
+import { BoundedWriter } from '../calls/boundary/bounded-writer.ts';
 
 export interface RestoreTarget {
   readonly layout: Layout;
@@ -191,16 +192,13 @@ async function writeKeys(
     await Promise.all(writes);
     onPage(entries, expired);
   };
-  let previous: Promise<void> = Promise.resolve();
+  const writer = new BoundedWriter({ writes: 2 });
   for await (const block of savedBlocksOf(backup)) {
-    const current =
-      block.type === 'entries' ? writePage(block.entries) : previous.then(() => restoreMarks(layout, execute, block));
-    // It is awaited later, unless an earlier error ends the restore.
-    current.catch(() => undefined);
-    await previous;
-    previous = current;
+    if (block.type === 'entries') writer.start(0, () => writePage(block.entries));
+    else await writer.finish().then(() => restoreMarks(layout, execute, block));
+    await writer.waitForRoom();
   }
-  await previous;
+  await writer.finish();
 }
 
 /** Builds the conditional write of one key, by rule 2 of restore-marker.ts. */

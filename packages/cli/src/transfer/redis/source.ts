@@ -1,8 +1,8 @@
 /** Lists and reads all keys of a Redis server, many at a time. State: what is known about the server as a whole. */
 import type { Content, Description, Entry, Sorter } from '@kvorum/redis/internal';
 import { describeKey, LeftOut, readKey, Refusal, scan, unlessRefused } from '@kvorum/redis/internal';
+import { finishAll } from '@kvorum/client/internal';
 import { FileSorter } from '../../scratch/file-sorter.ts';
-import { finishAll } from '../bounded-writer.ts';
 import type { Connection } from './connection.ts';
 import { RIGHTS_REMEDY } from './explain-failure.ts';
 import { ServerInfo } from './server-info.ts';

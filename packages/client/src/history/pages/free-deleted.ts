@@ -17,6 +17,7 @@ import type { Scanned } from '../../keys/reads/scan.ts';
 import { PageStore } from './page-store.ts';
 import { wholeScope } from '../../calls/client-scope.ts';
 import { Partition } from '../../partitions/partition.ts';
+import { writeEach } from '../../calls/boundary/bounded-writer.ts';
 
 const OWNER_RECORDS = keysWith(mapKeyToBytes(hiddenKinds.owner));
 const CONCURRENCY = 64;
@@ -64,12 +65,7 @@ async function settleAll(
     }
     throw new KvorumError('conflict', 'a deleted Redis collection keeps changing');
   }
-  const batch: Scanned[] = [];
-  for await (const record of store.scanIn(partition, range)) {
-    batch.push(record);
-    if (batch.length === CONCURRENCY) await Promise.all(batch.splice(0).map(settleOne));
-  }
-  await Promise.all(batch.map(settleOne));
+  await writeEach(store.scanIn(partition, range), CONCURRENCY, settleOne);
 }
 
 async function freeIfUnlinked(store: PageStore, partition: Partition, record: StoredRecord): Promise<boolean> {

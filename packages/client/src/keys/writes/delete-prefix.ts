@@ -18,6 +18,7 @@ import type { DeletePrefixOptions, DeletePrefixResult } from './prefix-deletion.
 import type { ClientScope } from '../../calls/client-scope.ts';
 import { Partition } from '../../partitions/partition.ts';
 import { walkPages } from '../../partitions/walk.ts';
+import { writeEach } from '../../calls/boundary/bounded-writer.ts';
 
 const GROUPS_AT_ONCE = 8;
 
@@ -37,15 +38,14 @@ export async function deletePrefix(
     throw badArgument('onProgress must be a function', onProgress);
 
   const layout = context.core.layout ?? (await context.ready(options));
-  const queue = Partition.all(layout, groupsOfPrefix(layout, range.start));
+  const partitions = Partition.all(layout, groupsOfPrefix(layout, range.start));
   // The keys of one tag go in order under any layout. Without runs, every other request of a group is a scan.
   const batchesAtOnce = hasWholeTag(layout, range.start) ? 1 : Math.ceil(runPagesOf(layout) / 2);
   const errors: unknown[] = [];
   let deleted = 0;
 
-  /** Runs the work on `count` workers, and waits for all of them. */
-  const onWorkers = (count: number, work: () => Promise<void>) =>
-    Promise.all(Array.from({ length: count }, () => work().catch((error: unknown) => errors.push(error))));
+  /** The first error stops the work in all partitions. */
+  const note = (error: unknown) => errors.push(error);
   const deleteBatch = async (batch: Batch): Promise<void> => {
     for await (const { count } of deleteRange(context, batch, options)) {
       deleted += count;
@@ -55,18 +55,14 @@ export async function deletePrefix(
   };
   async function* batchesIn(partition: Partition): AsyncGenerator<Batch, void, undefined> {
     for await (const { batches } of measure(context, partition, range, options)) {
-      yield* batches;
+      for (const batch of batches) if (errors.length === 0) yield batch;
       if (errors.length > 0) return;
     }
   }
 
-  await onWorkers(GROUPS_AT_ONCE, async () => {
-    for (let partition = queue.shift(); partition !== undefined && errors.length === 0; partition = queue.shift()) {
-      const batches = batchesIn(partition);
-      await onWorkers(batchesAtOnce, async () => {
-        for await (const batch of batches) if (errors.length === 0) await deleteBatch(batch);
-      });
-    }
+  await writeEach(partitions, GROUPS_AT_ONCE, async (partition) => {
+    if (errors.length > 0) return;
+    await writeEach(batchesIn(partition), batchesAtOnce, (batch) => deleteBatch(batch).catch(note)).catch(note);
   });
   if (errors.length > 0) throw interruption(errors, deleted);
   return { deleted };

@@ -12,7 +12,7 @@
  */
 import type { Versioned } from '@kvorum/common';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
-import { mapBatches } from './batches.ts';
+import { BATCHES_IN_FLIGHT, batchesOf } from './batches.ts';
 import { readStored } from './commit-plans.ts';
 import { EntryDifferences } from './entry-differences.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
@@ -25,6 +25,7 @@ import { deleteStaleEntries, scanEntries } from './stale-entries.ts';
 import type { StoredIndex } from './stored-index.ts';
 import type { IndexDuplicate } from './unique-violation-error.ts';
 import { markedRecords } from './unsettled-records.ts';
+import { writeEach } from '../../calls/boundary/bounded-writer.ts';
 
 export const DUPLICATES_MAX = 1000;
 
@@ -125,8 +126,8 @@ export class IndexBuild {
   async finish(): Promise<void> {
     const { index, registration } = this;
     if (registration !== undefined && !this.#isRestoring) {
-      const marked = markedRecords(this.#source, index);
-      for await (const result of mapBatches(marked, (batch) => repair(this.#source, batch))) this.#count(result);
+      const marked = batchesOf(markedRecords(this.#source, index));
+      await writeEach(marked, BATCHES_IN_FLIGHT, async (batch) => this.#count(await repair(this.#source, batch)));
       await this.#deleteUnlisted();
       // Look-ups take a verified index for built, and duplicates keep a new index unbuilt.
       if (saysBuilt(this.#marker) || this.#duplicates.size === 0)

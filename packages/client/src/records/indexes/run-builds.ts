@@ -4,10 +4,11 @@
  */
 import type { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { timeSlice } from '../../calls/boundary/time-slices.ts';
-import { batchesOf, mapBatches } from './batches.ts';
+import { BATCHES_IN_FLIGHT, batchesOf } from './batches.ts';
 import type { IndexBuild } from './index-build.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
 import type { ReindexProgress } from './reindex-progress.ts';
+import { writeEach } from '../../calls/boundary/bounded-writer.ts';
 
 interface Listeners {
   readonly onProgress?: ((progress: ReindexProgress) => unknown) | undefined;
@@ -51,10 +52,10 @@ export async function runBuilds(
       return records.length;
     };
     let done = 0;
-    for await (const count of mapBatches(source.records(format), repairAll)) {
+    await writeEach(batchesOf(source.records(format)), BATCHES_IN_FLIGHT, repairAll, (count) => {
       done += count;
-      await report('repairing', done, Math.max(done, total));
-    }
+      return report('repairing', done, Math.max(done, total));
+    });
   }
 
   for (const build of builds) await build.finish();

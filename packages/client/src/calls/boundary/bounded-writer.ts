@@ -1,15 +1,15 @@
 /**
- * Sends the writes of an import or a partial restore, many at a time.
+ * Sends the writes of a long call, such as an import or a restore, several at a time.
  *
  * State: the number and size of the writes in flight, and the failure to report.
  * Invariants: no write starts after one has failed; a failure is reported only when no write is in flight.
  */
 import { KvorumError } from '@kvorum/common';
 
-/** A write waits while the keys in flight, or their bytes, have reached these bounds. */
+/** A write waits while the writes in flight, or their bytes, have reached these bounds. */
 export interface Bounds {
-  readonly keys: number;
-  readonly bytes: number;
+  readonly writes: number;
+  readonly bytes?: number;
 }
 
 export class BoundedWriter {
@@ -28,7 +28,8 @@ export class BoundedWriter {
 
   /** Whether another write may start now. */
   get hasRoom(): boolean {
-    return !this.#isStopped && this.#writes < this.#bounds.keys && this.#bytes < this.#bounds.bytes;
+    const { writes, bytes = Infinity } = this.#bounds;
+    return !this.#isStopped && this.#writes < writes && this.#bytes < bytes;
   }
 
   /** Resolves when another write may start. After a failure, it rejects as `finish` does. */
@@ -72,6 +73,27 @@ export class BoundedWriter {
     await changed;
     this.#signal?.removeEventListener('abort', this.#wake);
   }
+}
+
+/** Runs `write` for each item, `writes` at a time. `onResult` gets the results, one after the other. */
+export async function writeEach<Item, Result>(
+  items: Iterable<Item> | AsyncIterable<Item>,
+  writes: number,
+  write: (item: Item) => Promise<Result>,
+  onResult?: (result: Result) => unknown,
+): Promise<void> {
+  const writer = new BoundedWriter({ writes });
+  const results: Result[] = [];
+  try {
+    for await (const item of items) {
+      writer.start(0, async () => void results.push(await write(item)));
+      await writer.waitForRoom();
+      for (const result of results.splice(0)) await onResult?.(result);
+    }
+  } finally {
+    await writer.finish();
+  }
+  for (const result of results) await onResult?.(result);
 }
 
 /** Like `Promise.all`, but it rejects only when nothing is in flight any more. */
