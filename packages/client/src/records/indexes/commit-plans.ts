@@ -4,9 +4,10 @@
  * Invariants: a plan takes effect as a whole or not at all; a plan whose check fails is made again, and does not hold
  * up the others; no request keeps the process alive or delays `close`.
  */
-import type { TransactionCheck, TransactionOperation, Versioned } from '@kvorum/common';
-import { bytesToMapKey, KvorumError, TRANSACTION_OPERATIONS_MAX } from '@kvorum/common';
-import { isSpaceRefusal } from '@kvorum/common/internal';
+import type { TransactionCheck, Versioned } from '@kvorum/common';
+import { bytesToMapKey, KvorumError } from '@kvorum/common';
+import type { Plan } from '@kvorum/common/internal';
+import { batchesOfPlans, failedPlans, isSpaceRefusal, joinPlans } from '@kvorum/common/internal';
 import { resultIn, storedResult, unexpected } from '../../calls/boundary/results.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import { atomicCommand } from '../../keys/writes/commit.ts';
@@ -15,9 +16,7 @@ import { withRoomForEntries } from './room-for-entries.ts';
 
 const ATTEMPTS_MAX = 100;
 
-export interface Plan<Outcome> {
-  readonly checks: readonly TransactionCheck[];
-  readonly operations: readonly TransactionOperation[];
+export interface RepairPlan<Outcome> extends Plan {
   /** What the plan has achieved once it is committed. */
   readonly outcome: Outcome;
 }
@@ -32,7 +31,7 @@ export interface Guard {
 export async function commitPlans<Item, Outcome>(
   source: KeySource,
   items: readonly Item[],
-  planOf: (item: Item, isFirstAttempt: boolean) => Promise<Plan<Outcome>>,
+  planOf: (item: Item, isFirstAttempt: boolean) => Promise<RepairPlan<Outcome>>,
   guard?: Guard,
 ): Promise<Outcome[]> {
   const outcomes: Outcome[] = [];
@@ -40,11 +39,12 @@ export async function commitPlans<Item, Outcome>(
   for (let attempt = 0; open.length > 0; attempt += 1) {
     if (attempt === ATTEMPTS_MAX) throw keptChanging();
     const plans = await Promise.all(open.map((at) => planOf(items[at] as Item, attempt === 0)));
-    const { batches, rivals } = cut(plans);
+    const { independent, rivals } = separateRivals(plans);
     const failed = new Set(rivals);
-    for (const batch of batches) for (const plan of await commitBatch(source, batch, guard)) failed.add(plan);
-    for (const [place, at] of open.entries()) outcomes[at] = (plans[place] as Plan<Outcome>).outcome;
-    open = open.filter((_, place) => failed.has(plans[place] as Plan<Outcome>));
+    for (const batch of batchesOfPlans(independent))
+      for (const plan of await commitBatch(source, batch, guard)) failed.add(plan);
+    for (const [place, at] of open.entries()) outcomes[at] = (plans[place] as RepairPlan<Outcome>).outcome;
+    open = open.filter((_, place) => failed.has(plans[place] as RepairPlan<Outcome>));
   }
   return outcomes;
 }
@@ -61,32 +61,23 @@ export function unchanged(key: string, stored: Versioned | undefined): Transacti
 }
 
 /** A _rival_ puts a key that an earlier plan puts too, so it must be made again after that one. */
-function cut<Each extends Plan<unknown>>(plans: readonly Each[]): { batches: Each[][]; rivals: Each[] } {
-  const batches: Each[][] = [];
+function separateRivals<Each extends Plan>(plans: readonly Each[]): { independent: Each[]; rivals: Each[] } {
+  const independent: Each[] = [];
   const rivals: Each[] = [];
   const claimed = new Set<string>();
-  let operationCount = Infinity;
-  for (const plan of plans) {
-    const { checks, operations } = plan;
-    if (checks.length + operations.length === 0) continue;
-    const claims = operations.filter(({ type }) => type === 'put').map(({ key }) => bytesToMapKey(key));
-    if (claims.some((name) => claimed.has(name))) {
-      rivals.push(plan);
-      continue;
+  for (const plan of plans.filter(({ checks, operations }) => checks.length + operations.length > 0)) {
+    const claims = plan.operations.filter(({ type }) => type === 'put').map(({ key }) => bytesToMapKey(key));
+    if (claims.some((name) => claimed.has(name))) rivals.push(plan);
+    else {
+      for (const name of claims) claimed.add(name);
+      independent.push(plan);
     }
-    for (const name of claims) claimed.add(name);
-    if (operationCount + operations.length > TRANSACTION_OPERATIONS_MAX) {
-      batches.push([]);
-      operationCount = 0;
-    }
-    batches.at(-1)?.push(plan);
-    operationCount += operations.length;
   }
-  return { batches, rivals };
+  return { independent, rivals };
 }
 
 /** Commits the plans whose checks hold, and returns the others. */
-async function commitBatch<Each extends Plan<unknown>>(
+async function commitBatch<Each extends Plan>(
   source: KeySource,
   batch: readonly Each[],
   guard: Guard | undefined,
@@ -108,13 +99,14 @@ async function commitBatch<Each extends Plan<unknown>>(
 }
 
 /** Sends one transaction. Returns the plans whose checks have failed, which are none if it has committed. */
-async function send<Each extends Plan<unknown>>(
+async function send<Each extends Plan>(
   { context, options }: KeySource,
   plans: readonly Each[],
   guard: Guard | undefined,
 ): Promise<Set<Each> | 'too-large'> {
-  const checks = [...plans.flatMap((plan) => plan.checks), ...(guard === undefined ? [] : [guard.check])];
-  const operations = plans.flatMap((plan) => plan.operations);
+  const { checks, operations } = joinPlans(
+    guard === undefined ? plans : [...plans, { checks: [guard.check], operations: [] }],
+  );
   try {
     const command = withRoomForEntries(context, atomicCommand(checks, operations, {}));
     const { reply, group } = await context.submit(command, options);
@@ -123,8 +115,7 @@ async function send<Each extends Plan<unknown>>(
     if (verdict.type === 'committed') return new Set();
     if (verdict.type !== 'rejected' || verdict.failed.length === 0) throw unexpected(verdict);
     if (guard !== undefined && verdict.failed.some(({ index }) => checks[index] === guard.check)) throw guard.error();
-    const owners = plans.flatMap((plan) => plan.checks.map(() => plan));
-    return new Set(verdict.failed.map(({ index }) => owners[index] as Each));
+    return failedPlans(plans, verdict.failed);
   } catch (error) {
     const isTooLarge = error instanceof KvorumError && error.code === 'too-large' && !isSpaceRefusal(error);
     if (isTooLarge && plans.length > 1) return 'too-large';

@@ -9,7 +9,7 @@ import { encodeUtf8, equalBytes } from '@kvorum/common';
 import type { IndexMark } from '@kvorum/common/internal';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
-import type { Plan } from './commit-plans.ts';
+import type { RepairPlan } from './commit-plans.ts';
 import { readStored, unchanged } from './commit-plans.ts';
 import { suitsRecord } from './entry-lifetime.ts';
 import { entryExpiry, entryPut } from './entry-steps.ts';
@@ -61,7 +61,7 @@ export class RepairPlanner {
   }
 
   /** A later attempt reads the record again, and guesses nothing. */
-  async plan(isFirstAttempt: boolean): Promise<Plan<RepairOutcome>> {
+  async plan(isFirstAttempt: boolean): Promise<RepairPlan<RepairOutcome>> {
     const { index, key, stored } = this.#repair;
     if (!isFirstAttempt && (await readStored(this.#source, this.#fullKey))?.version !== stored?.version)
       return withoutSteps({ type: 'changed' });
@@ -93,7 +93,7 @@ export class RepairPlanner {
   }
 
   /** Another schema may accept the record, so its entries stay. A mark leaves it to a client with that schema. */
-  #planOfInvalid(): Plan<RepairOutcome> {
+  #planOfInvalid(): RepairPlan<RepairOutcome> {
     const { index, marks } = this.#repair;
     const outcome = { type: 'invalid' } as const;
     if (marks !== undefined || this.#hints.areListsComplete) return withoutSteps(outcome);
@@ -161,6 +161,6 @@ export class RepairPlanner {
   }
 }
 
-function withoutSteps(outcome: RepairOutcome): Plan<RepairOutcome> {
+function withoutSteps(outcome: RepairOutcome): RepairPlan<RepairOutcome> {
   return { checks: [], operations: [], outcome };
 }

@@ -1,7 +1,7 @@
 /** Deletes the entries that belong to no record, by invariant 4 of bucket-indexes.ts. Stateless. */
 import { keyBytes } from '../../calls/options/arguments.ts';
 import { batchesOf } from './batches.ts';
-import type { Plan } from './commit-plans.ts';
+import type { RepairPlan } from './commit-plans.ts';
 import { commitPlans, readStored, unchanged } from './commit-plans.ts';
 import { LOWEST } from './index-encoding.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
@@ -19,7 +19,7 @@ export async function deleteStaleEntries(
   index: StoredIndex,
   isSuspect: IsSuspect = () => true,
 ): Promise<number> {
-  const planOf = async (scanned: ScannedKey, isFirstAttempt: boolean): Promise<Plan<boolean>> => {
+  const planOf = async (scanned: ScannedKey, isFirstAttempt: boolean): Promise<RepairPlan<boolean>> => {
     const entry = isFirstAttempt ? scanned : await readStored(source, scanned.key);
     if (entry === undefined) return STAYS;
     const holder = index.holderIn(entry.value);
@@ -59,4 +59,4 @@ export function scanEntries(source: KeySource, marker: string): AsyncIterable<Sc
   return source.scan({ prefix: marker, from: marker + LOWEST });
 }
 
-const STAYS: Plan<boolean> = { checks: [], operations: [], outcome: false };
+const STAYS: RepairPlan<boolean> = { checks: [], operations: [], outcome: false };

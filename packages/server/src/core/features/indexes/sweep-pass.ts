@@ -19,7 +19,7 @@
  */
 import type { GroupId, GroupRequest, Layout, Version } from '@kvorum/common';
 import { equalBytes, groupOfKey, NO_KEY, PAGE_KEYS_MAX } from '@kvorum/common';
-import type { IndexMark } from '@kvorum/common/internal';
+import type { IndexMark, Plan } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
 import { nodeRequest } from '../../messages/sole-command.ts';
 import type { Orphan } from '../../state/indexes/index-records.ts';
@@ -28,10 +28,8 @@ import type { IndexView } from '../../state/indexes/index-table.ts';
 import type { Registration } from '../../state/indexes/registration-table.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
 import { overlap } from '../../storage/cold-read.ts';
-import type { Cleanup } from './cleanup-batch.ts';
-import { CleanupBatch } from './cleanup-batch.ts';
 import type { Sweeping } from './sweep-steps.ts';
-import { ask, readTables } from './sweep-steps.ts';
+import { ask, commitCleanups, readTables } from './sweep-steps.ts';
 
 /** The most registrations that end at once. Each takes a request per group. */
 const ENDED_AT_ONCE_MAX = 64;
@@ -119,17 +117,18 @@ export class SweepPass {
 
   /** Rule 3. */
   *#deleteOrphans(): Sweeping {
-    const batch = new CleanupBatch();
+    const cleanups: Plan[] = [];
     for (const index of this.#indexes.registrations.filter(({ orphans }) => orphans > 0)) {
       let from: Uint8Array | undefined;
       do {
         const start = from;
         const page = yield* readTables(() => (this.#isLive(index) ? this.#indexes.orphansFrom(index, start) : NOTHING));
-        for (const orphan of page.orphans) yield* batch.add(cleanupOfOrphan(index, orphan));
+        for (const orphan of page.orphans) cleanups.push(cleanupOfOrphan(index, orphan));
+        if (cleanups.length >= PAGE_KEYS_MAX) yield* commitCleanups(cleanups.splice(0));
         from = page.next;
       } while (from !== undefined);
     }
-    yield* batch.commit();
+    yield* commitCleanups(cleanups);
   }
 
   /** Rules 4 to 6. */
@@ -146,13 +145,11 @@ export class SweepPass {
     while (examined.after < index.newestMark) {
       const { after } = examined;
       const page = yield* readTables(() => (this.#isLive(index) ? this.#indexes.marksAfter(index, after) : NOTHING));
-      const batch = new CleanupBatch();
       const ofAbsent = new Set(yield* this.#absentAmong(page.marks, ({ record }) => record));
-      for (const mark of ofAbsent) yield* batch.add(cleanupOfMark(index, mark));
       const ofPresent = page.marks.filter((mark) => !ofAbsent.has(mark));
-      for (const mark of yield* readTables(() => this.#ofLostEntries(index, ofPresent)))
-        yield* batch.add(cleanupOfLostEntry(index, mark));
-      yield* batch.commit();
+      const ofLost = yield* readTables(() => this.#ofLostEntries(index, ofPresent));
+      const cleanups = Array.from(ofAbsent, (mark) => cleanupOfMark(index, mark));
+      yield* commitCleanups([...cleanups, ...ofLost.map((mark) => cleanupOfLostEntry(index, mark))]);
       examined.after = page.next ?? index.newestMark;
     }
   }
@@ -197,11 +194,11 @@ export class SweepPass {
   }
 }
 
-function cleanupOfOrphan({ marker }: Registration, { record, entry, holder, isMarked }: Orphan): Cleanup {
+function cleanupOfOrphan({ marker }: Registration, { record, entry, holder, isMarked }: Orphan): Plan {
   const orphan = { key: record, marker, entry };
-  if (isMarked) return { operations: [{ type: 'relist-orphan', ...orphan }] };
+  if (isMarked) return { checks: [], operations: [{ type: 'relist-orphan', ...orphan }] };
   return {
-    check: { type: 'orphan', ...orphan },
+    checks: [{ type: 'orphan', ...orphan }],
     operations: [
       { type: 'drop-orphan', ...orphan },
       { type: 'delete-entry', key: entry, holder },
@@ -210,21 +207,21 @@ function cleanupOfOrphan({ marker }: Registration, { record, entry, holder, isMa
 }
 
 /** Rule 5. An uncovered put that gives the entry back renews the mark. */
-function cleanupOfLostEntry({ marker }: Registration, { sequence, record, changedKey }: IndexMark): Cleanup {
+function cleanupOfLostEntry({ marker }: Registration, { sequence, record, changedKey }: IndexMark): Plan {
   return {
-    check: { type: 'unlisted', key: record, marker, entry: changedKey },
+    checks: [{ type: 'unlisted', key: record, marker, entry: changedKey }],
     operations: [{ type: 'unmark', key: changedKey, marker, record, sequence }],
   };
 }
 
 /** The record's own mark goes with its list, to which an orphan may have returned. */
-function cleanupOfMark(index: Registration, { sequence, record, changedKey }: IndexMark): Cleanup {
+function cleanupOfMark(index: Registration, { sequence, record, changedKey }: IndexMark): Plan {
   const { marker } = index;
-  const check = { type: 'version', key: record, version: 0 } as const;
+  const checks = [{ type: 'version', key: record, version: 0 }] as const;
   if (equalBytes(changedKey, record))
-    return { check, operations: [{ type: 'cover', key: record, marker, entries: [] }] };
+    return { checks, operations: [{ type: 'cover', key: record, marker, entries: [] }] };
   return {
-    check,
+    checks,
     operations: [
       { type: 'unmark', key: changedKey, marker, record, sequence },
       { type: 'delete-entry', key: changedKey, holder: holderOf(index, record) },
