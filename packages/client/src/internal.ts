@@ -47,7 +47,7 @@ export { type FileKind, fileKindOf, FROM_CONSUL, FROM_ETCD } from './backup/file
 export { momentOf } from './history/moment.ts';
 export { type ConnectionUrl, formatConnectionUrl, isConnectionUrl } from './calls/options/connection-url.ts';
 export { resolveTarget, type Target, URL_VARIABLE } from './calls/options/target.ts';
-export { missingPagesText } from './backup/missing-pages.ts';
+export { missingPagesText } from './attachments/missing-pages.ts';
 export { openBackup, savedBlocksOf } from './backup/open-backup.ts';
 export type { SavedMarks } from './core/backup-blocks.ts';
 export type { BackupFacts } from './backup/check-backup.ts';
@@ -56,7 +56,7 @@ export { asStored, storedValueOf } from './calls/boundary/large-redis-values.ts'
 export { omittingIndexKeys } from './calls/options/omit-index-keys.ts';
 export { indexRootOf, indexSeparatorAfter, namesIndexKeys } from './records/indexes/index-listing.ts';
 export { unlessForeign } from './keys/reads/unless-foreign.ts';
-export type { WholeResult } from './keys/reads/whole-scan.ts';
+export type { WholeResult } from './attachments/whole-scan.ts';
 export type { KeyStep } from './core/procedures/large-transaction.ts';
 export { formOf } from './core/procedures/transaction-form.ts';
 export { forEachInSlices } from './calls/boundary/time-slices.ts';

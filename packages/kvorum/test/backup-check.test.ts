@@ -11,7 +11,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { asStored } from '@kvorum/client/internal';
 import { ALL_ATTACHMENTS_SAVED, encodeBlock } from '../../client/src/backup/backup-file.ts';
-import { MissingPages } from '../../client/src/backup/missing-pages.ts';
+import { MissingPages } from '../../client/src/attachments/missing-pages.ts';
 
 const HEAD = keyOfId('attachment', '{0123456789abcdef}');
 const LINK = Buffer.concat([HEAD, Buffer.from('redis-2:list')]);

@@ -25,8 +25,8 @@ import { retryAsync, runProcedure, systemHost, toPromise } from '../calls/bounda
 import type { ExportSettings, Part } from './export-group.ts';
 import { exportGroup, exportRetries } from './export-group.ts';
 import { exportSnapshot } from './export-snapshot.ts';
-import type { ReadValue } from './missing-pages.ts';
-import { MissingPages } from './missing-pages.ts';
+import type { ReadValue } from '../attachments/missing-pages.ts';
+import { MissingPages } from '../attachments/missing-pages.ts';
 import type { RestoreProbe } from './restore-probe.ts';
 import type { AskGroup } from './saved-marks.ts';
 import { listMarkedIndexes, readMarks } from './saved-marks.ts';

@@ -8,7 +8,7 @@ import type { SavedSettings } from '../core/backup-settings.ts';
 import { badRequest } from '../calls/options/arguments.ts';
 import type { BackupEntry, Block } from './backup-file.ts';
 import { ALL_ATTACHMENTS_SAVED, readBlocks } from './backup-file.ts';
-import { MissingPages } from './missing-pages.ts';
+import { MissingPages } from '../attachments/missing-pages.ts';
 import { countUserKeys } from './key-counts.ts';
 
 /**

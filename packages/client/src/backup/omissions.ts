@@ -4,7 +4,7 @@ import { KvorumError } from '@kvorum/common';
 import type { TokenReport } from '../cluster/access/access.ts';
 import { TAKEN_DURING_RESTORE } from './backup.ts';
 import type { BackupFacts } from './check-backup.ts';
-import { missingPagesText } from './missing-pages.ts';
+import { missingPagesText } from '../attachments/missing-pages.ts';
 
 /** Every secured cluster starts with its own token of this name, so skipping the backup's loses nothing. */
 const FIRST_ADMIN = 'admin';

@@ -7,7 +7,7 @@ import { resultIn } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
 import { hasLog } from '../core/data-path/admission.ts';
-import { PageStore } from '../history/pages/page-store.ts';
+import { PageStore } from '../attachments/page-store.ts';
 import type { RestoreNotes } from '../history/restore-notes.ts';
 
 /** The note of a restore that has taken a store from database 1 to database 0. */

@@ -12,7 +12,7 @@ import { dataGroups, hasPhrase } from '@kvorum/common/internal';
 import { withOutcome } from '../core/steps/errors.ts';
 import { badRequest } from '../calls/options/arguments.ts';
 import type { BackupEntry } from './backup-file.ts';
-import { isAmong } from './missing-pages.ts';
+import { isAmong } from '../attachments/missing-pages.ts';
 import type { VerifiedBackup } from './open-backup.ts';
 import { savedBlocksOf } from './open-backup.ts';
 import type { Execute } from '../partitions/command-scope.ts';

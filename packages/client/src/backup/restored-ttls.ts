@@ -7,8 +7,8 @@
  */
 import type { Clock } from '@kvorum/common';
 import { KEY_TTL_MS_MAX, KEY_TTL_MS_MIN } from '@kvorum/common';
-import { attachmentIdOf, linkOf } from '@kvorum/common/internal';
 import type { BackupEntry } from './backup-file.ts';
+import type { CollectionTtls } from '../attachments/collection-ttls.ts';
 
 export interface RestoredTtls {
   /** How much of each saved TTL has passed by now. */
@@ -31,25 +31,6 @@ export function hasExpired(expiresInMs: number | undefined, elapsedMs: number): 
 /** A clock that is behind the backup's lengthens no TTL. */
 export function ageOf({ madeMs }: { readonly madeMs: number }, wallMs: number): number {
   return Math.max(0, Math.floor(wallMs - madeMs));
-}
-
-/** The TTLs of a backup's large collections. Their pages have no TTL, and may precede the link that has it. */
-export class CollectionTtls {
-  readonly #byId = new Map<string, number>();
-
-  add(entries: readonly BackupEntry[]): void {
-    for (const { value, expiresInMs = Infinity } of entries) {
-      const id = linkOf(value);
-      // A link may have been copied, so the pages stay if any link to them does.
-      if (id !== undefined) this.#byId.set(id, Math.max(expiresInMs, this.#byId.get(id) ?? 0));
-    }
-  }
-
-  /** The TTL of the collection whose page has this key; undefined for another key. */
-  ofPage(key: Uint8Array): number | undefined {
-    const id = attachmentIdOf(key);
-    return id === undefined ? undefined : this.#byId.get(id);
-  }
 }
 
 export function ttlsFromBackup(

@@ -13,7 +13,7 @@ import type { SavedSettings } from '../core/backup-settings.ts';
 import { DEFAULT_SETTINGS, differingFields, eventFlagsIn, fieldText, HISTORY_FIELDS } from '../core/backup-settings.ts';
 import { resultIn } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
-import { PageStore } from '../history/pages/page-store.ts';
+import { PageStore } from '../attachments/page-store.ts';
 import type { CallOptions } from '../calls/key-value.ts';
 import type { RestoreOmission } from './omissions.ts';
 import { FIRST_GROUP } from '../cluster/restore-markers.ts';

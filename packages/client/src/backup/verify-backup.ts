@@ -8,7 +8,7 @@ import type { BackupOptions } from './backup.ts';
 import { warningOf } from './backup.ts';
 import type { BackupKind } from './check-backup.ts';
 import { checkBackup } from './check-backup.ts';
-import { missingPagesText } from './missing-pages.ts';
+import { missingPagesText } from '../attachments/missing-pages.ts';
 import { keyCounts } from './key-counts.ts';
 
 /**

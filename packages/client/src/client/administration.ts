@@ -32,7 +32,7 @@ import { exportRetries } from '../backup/export-group.ts';
 import { finalizeUpgrade } from '../cluster/changes/finalize.ts';
 import type { CallOptions } from '../calls/key-value.ts';
 import { layoutWithLog } from '../calls/current-layout.ts';
-import { freeDeletedIfEmpty } from '../history/pages/free-deleted.ts';
+import { freeDeletedIfEmpty } from '../attachments/free-deleted.ts';
 import { historyAdministration } from '../history/administer-history.ts';
 import { reportRestore } from '../backup/report-restore.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
@@ -44,7 +44,7 @@ import { openBackup } from '../backup/open-backup.ts';
 import { RestoreNotes } from '../history/restore-notes.ts';
 import { RestoreProbe } from '../backup/restore-probe.ts';
 import { restoreInto } from '../backup/restore.ts';
-import { CollectionTtls, ttlsFromBackup, ttlsFromNow } from '../backup/restored-ttls.ts';
+import { ttlsFromBackup, ttlsFromNow } from '../backup/restored-ttls.ts';
 import type { SummaryOptions } from '../backup/summary.ts';
 import { reportSummary, reportTokens } from '../backup/summary.ts';
 import type { Verification } from '../backup/verify.ts';
@@ -55,6 +55,7 @@ import { NO_QUOTAS, prepareQuotaRestore } from '../backup/restore-quotas.ts';
 import { wholeScope } from '../calls/client-scope.ts';
 import { storedResult } from '../calls/boundary/results.ts';
 import { inOneLayout } from '../partitions/walk.ts';
+import { CollectionTtls } from '../attachments/collection-ttls.ts';
 
 const WITH_MARKS = 'a backup with unsettled records of an index';
 

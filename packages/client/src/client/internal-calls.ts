@@ -10,7 +10,7 @@ import { surveyClients } from '../cluster/status/survey-clients.ts';
 import type { SavedMarks } from '../core/backup-blocks.ts';
 import type { Seen } from '../core/index.ts';
 import { catchUp } from '../keys/reads/catch-up.ts';
-import { scanWhole } from '../keys/reads/whole-scan.ts';
+import { scanWhole } from '../attachments/whole-scan.ts';
 import { clusterContext, setMarks } from './administration.ts';
 import type { CallOptions, Client, RangeOptions, ScanResult } from './client.ts';
 import type { NetworkClient } from './network-client.ts';

@@ -32,7 +32,7 @@ import type { CallOptions } from '../calls/key-value.ts';
 import type { Lease } from '../coordination/leases/leases.ts';
 import type { NetworkClient } from '../client/network-client.ts';
 import { sourceOf } from '../keys/reads/range-reads.ts';
-import { PageStore } from '../history/pages/page-store.ts';
+import { PageStore } from '../attachments/page-store.ts';
 import { filterOf } from '../history/read-history.ts';
 import { unexpected } from '../calls/boundary/results.ts';
 import type { Scanned } from '../keys/reads/scan.ts';

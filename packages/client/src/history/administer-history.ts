@@ -26,7 +26,7 @@ import { afterWrite, allWrites } from '../calls/boundary/after-write.ts';
 import { resultIn, textDecoder, unexpected } from '../calls/boundary/results.ts';
 import { checkSize } from '../calls/options/size.ts';
 import { refuseUnknownOptions } from '../calls/options/unknown-options.ts';
-import { freeDeleted } from './pages/free-deleted.ts';
+import { freeDeleted } from '../attachments/free-deleted.ts';
 import { purgeMovedNames } from './purge-moved-names.ts';
 import { forgetRestoredFields } from './restore-notes.ts';
 import type { HistoryAdministration, HistoryChange, HistorySettings } from './history.ts';

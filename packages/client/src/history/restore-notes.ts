@@ -16,7 +16,7 @@ import { resultIn, textDecoder } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
 import { HISTORY_FIELDS } from '../core/backup-settings.ts';
-import { PageStore } from './pages/page-store.ts';
+import { PageStore } from '../attachments/page-store.ts';
 
 /** The tag puts all notes in one partition. */
 const PREFIX = mapKeyToBytes(`${hiddenKinds.temporary}{n}restored:`);

@@ -11,10 +11,10 @@ import type { CallOptions } from '../calls/key-value.ts';
 import { unexpected } from '../calls/boundary/results.ts';
 import { atomicCommand, commit } from '../keys/writes/commit.ts';
 import { commitLarge } from '../keys/writes/commit-large.ts';
-import type { CheckedStep } from './collection-head.ts';
-import { HEAD_READS_MAX, RELINK_STEPS_MAX, relinkSteps, rereadHead } from './collection-head.ts';
+import type { CheckedStep } from '../attachments/collection-head.ts';
+import { HEAD_READS_MAX, RELINK_STEPS_MAX, relinkSteps, rereadHead } from '../attachments/collection-head.ts';
 import type { Skip, Write } from './differences.ts';
-import { PageStore } from './pages/page-store.ts';
+import { PageStore } from '../attachments/page-store.ts';
 
 type WriteStep = CheckedStep & { readonly write: Write };
 

@@ -12,7 +12,7 @@ import { badArgument, badRequest } from '../calls/options/arguments.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
 import { fillingKeysText } from './filling-keys.ts';
-import { PageStore } from './pages/page-store.ts';
+import { PageStore } from '../attachments/page-store.ts';
 import { withChecksum } from './history-cursor.ts';
 import { filterOf } from './read-history.ts';
 import type { DetailedPage } from './read-page.ts';

@@ -91,6 +91,7 @@ const LAYERS = {
     'coordination',
     'records',
     'cluster',
+    'attachments',
     'history',
     'backup',
     'client',
@@ -212,6 +213,15 @@ describe('above the servers', () => {
     );
     // These two wrap `ClientCore.submit`, and pass its arguments on.
     expect(outside.sort()).toEqual(['client/src/calls/boundary/tracing.ts', 'client/src/calls/context.ts']);
+  });
+
+  it('outside Redis, only one folder knows the keys of the attachments of a value', () => {
+    const keys =
+      /keyOfId|attachmentIdOf|ATTACHMENT_ID|hiddenKinds\.(attachment|owner)|RETENTION_RECORDS|retentionKeyOf/;
+    const redis = /^(redis\/|cli\/src\/(partial-restore|transfer\/redis)\/)/;
+    const outside = filesWith(keys).filter((file) => !redis.test(file) && !file.startsWith('client/src/attachments/'));
+    // It checks an unused key of that form, to give a transaction the limits of the extended form.
+    expect(outside).toEqual(['client/src/core/procedures/transaction-form.ts']);
   });
 });
 

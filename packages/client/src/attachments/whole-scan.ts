@@ -8,17 +8,17 @@
 import type { CancelTimer, KeyRange } from '@kvorum/common';
 import { equalBytes, keysWith, mapKeyToBytes, PAGE_KEYS_MAX } from '@kvorum/common';
 import { hiddenKinds, keyAfter, linkOf } from '@kvorum/common/internal';
-import { keyRange } from '../../calls/options/arguments.ts';
-import type { ClientContext } from '../../calls/context.ts';
-import type { RangeOptions, ScanResult } from '../../calls/key-value.ts';
-import { unlessForeign } from './unless-foreign.ts';
-import type { Source } from './range-reads.ts';
-import { scanResultOf, sourceOf } from './range-reads.ts';
-import type { Scanned } from './scan.ts';
-import { scanGroups } from './scan.ts';
-import { withStoredText } from '../../calls/boundary/results.ts';
-import { Partition } from '../../partitions/partition.ts';
-import { inPartition } from '../../partitions/walk.ts';
+import { keyRange } from '../calls/options/arguments.ts';
+import type { ClientContext } from '../calls/context.ts';
+import type { RangeOptions, ScanResult } from '../calls/key-value.ts';
+import { unlessForeign } from '../keys/reads/unless-foreign.ts';
+import type { Source } from '../keys/reads/range-reads.ts';
+import { scanResultOf, sourceOf } from '../keys/reads/range-reads.ts';
+import type { Scanned } from '../keys/reads/scan.ts';
+import { scanGroups } from '../keys/reads/scan.ts';
+import { withStoredText } from '../calls/boundary/results.ts';
+import { Partition } from '../partitions/partition.ts';
+import { inPartition } from '../partitions/walk.ts';
 
 /** `isVoid` marks a link that owns no attachments. */
 export type WholeResult = ScanResult & { readonly isVoid?: true };

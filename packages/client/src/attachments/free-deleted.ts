@@ -10,14 +10,14 @@ import {
   linkOf,
   RETENTION_RECORDS,
 } from '@kvorum/common/internal';
-import type { ClientContext } from '../../calls/context.ts';
-import type { CallOptions } from '../../calls/key-value.ts';
-import { countKeys } from '../../keys/reads/range-reads.ts';
-import type { Scanned } from '../../keys/reads/scan.ts';
+import type { ClientContext } from '../calls/context.ts';
+import type { CallOptions } from '../calls/key-value.ts';
+import { countKeys } from '../keys/reads/range-reads.ts';
+import type { Scanned } from '../keys/reads/scan.ts';
 import { PageStore } from './page-store.ts';
-import { wholeScope } from '../../calls/client-scope.ts';
-import { Partition } from '../../partitions/partition.ts';
-import { writeEach } from '../../calls/boundary/bounded-writer.ts';
+import { wholeScope } from '../calls/client-scope.ts';
+import { Partition } from '../partitions/partition.ts';
+import { writeEach } from '../calls/boundary/bounded-writer.ts';
 
 const OWNER_RECORDS = keysWith(mapKeyToBytes(hiddenKinds.owner));
 const CONCURRENCY = 64;

@@ -11,7 +11,7 @@
 import type { TransactionOperation, Version } from '@kvorum/common';
 import { bytesToMapKey, mapKeyToBytes, NO_EXPIRY } from '@kvorum/common';
 import { keyOfId, retainedHeadKeyOf } from '@kvorum/common/internal';
-import type { PageStore } from './pages/page-store.ts';
+import type { PageStore } from './page-store.ts';
 import { unlessForeign } from '../keys/reads/unless-foreign.ts';
 
 /** The most heads that are read at once. */

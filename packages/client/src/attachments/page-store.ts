@@ -3,16 +3,16 @@ import type { KeyRange, ScanDetail, TransactionOperation, Versioned } from '@kvo
 import { keysWith } from '@kvorum/common';
 import type { KeyVersion, RetentionRecord } from '@kvorum/common/internal';
 import { ATTACHMENT_ID_BYTES, keyOfId, linkOf, retentionKeyOf } from '@kvorum/common/internal';
-import { RestoreMarkers } from '../../cluster/restore-markers.ts';
-import { resultIn, unexpected } from '../../calls/boundary/results.ts';
-import type { ClientContext } from '../../calls/context.ts';
-import type { CallOptions } from '../../calls/key-value.ts';
-import { sourceOf } from '../../keys/reads/range-reads.ts';
-import type { Scanned } from '../../keys/reads/scan.ts';
-import { scanGroups } from '../../keys/reads/scan.ts';
-import { atomicCommand, commit } from '../../keys/writes/commit.ts';
-import { Partition } from '../../partitions/partition.ts';
-import { inHeirs } from '../../partitions/walk.ts';
+import { RestoreMarkers } from '../cluster/restore-markers.ts';
+import { resultIn, unexpected } from '../calls/boundary/results.ts';
+import type { ClientContext } from '../calls/context.ts';
+import type { CallOptions } from '../calls/key-value.ts';
+import { sourceOf } from '../keys/reads/range-reads.ts';
+import type { Scanned } from '../keys/reads/scan.ts';
+import { scanGroups } from '../keys/reads/scan.ts';
+import { atomicCommand, commit } from '../keys/writes/commit.ts';
+import { Partition } from '../partitions/partition.ts';
+import { inHeirs } from '../partitions/walk.ts';
 
 /** The size of the pages that one transaction frees. Each counts `PAGE_COST_BYTES` more, which bounds their number. */
 const FREED_BYTES_MAX = 1024 * 1024;
