@@ -65,7 +65,8 @@ export class ClientCore {
   readonly #tasks: Tasks;
   readonly #routes: Routes;
   readonly #channels: Channels;
-  readonly #tokenCheck: TokenCheck;
+  /** Undefined without a session token. */
+  readonly #tokenCheck: TokenCheck | undefined;
   readonly #reads: ReadPath;
   readonly #writes: WritePath;
   readonly #deadlines: Deadlines;
@@ -111,7 +112,7 @@ export class ClientCore {
     this.#tasks = tasks;
     this.#routes = routes;
     this.#channels = channels;
-    this.#tokenCheck = new TokenCheck(ports, routes, after, () => tasks.size > 0);
+    this.#tokenCheck = after && new TokenCheck(ports, routes, after, () => tasks.size > 0);
     const pages = new PageBacklog(ports.clock, routes.nodes);
     this.#reads = new ReadPath(context, hedges, pages);
     this.#writes = new WritePath(context);
@@ -151,14 +152,15 @@ export class ClientCore {
    */
   submit(operation: Operation, timeoutMs: number, done: Done, wanted?: Freshness, address?: GroupAddress): Call {
     const weight = isQuery(operation) ? getBytes(operation.key) : commandBytes(operation);
-    const stallMsMax = isPage(operation.type) ? timeoutMs : 0;
+    const joinsBatch = isBatched(operation);
+    const stallMsMax = !joinsBatch && isPage(operation.type) ? timeoutMs : 0;
     const call: Call = { operation, address, splits: 0, weight, done, task: undefined, sequence: 0, stallMsMax };
     const { layout } = this;
     // Overload must not cost the client its leases.
     if (this.isBusy && definitionOf(operation.type).hasPriority !== true) this.#rejectAsBusy(call);
     else if (layout === undefined || this.#closed) this.#start([call], timeoutMs, wanted);
     else if (this.#admit(call, layout)) {
-      if (isBatched(operation)) this.#addToBatch(call, layout, this.#ports.clock.monotonicMs() + timeoutMs, wanted);
+      if (joinsBatch) this.#addToBatch(call, layout, this.#ports.clock.monotonicMs() + timeoutMs, wanted);
       else this.#start([call], timeoutMs, wanted);
     }
     return call;
@@ -343,7 +345,7 @@ export class ClientCore {
     if (!isOutdated && operationOf(task).key.length > 0) task.group = groupOf(task, layout);
     const channel = this.#channels.of(task.group);
     if (!this.#tasks.isLetIn(task, channel)) return;
-    if (task.freshness?.level === 'session' && this.#tokenCheck.isAheadOfLayout && !this.#requireVerifiedToken(task))
+    if (task.freshness?.level === 'session' && this.#tokenCheck?.isAheadOfLayout && !this.#requireVerifiedToken(task))
       return;
     if (isQuery(operationOf(task))) this.#reads.attempt(task, channel);
     else if (this.watches.gate.isOpen || !this.#waitsForWatch(task, layout)) this.#writes.attempt(task, channel);
@@ -363,7 +365,7 @@ export class ClientCore {
   }
 
   #requireVerifiedToken(task: Task): boolean {
-    if (this.#tokenCheck.isSound) return true;
+    if (this.#tokenCheck === undefined || this.#tokenCheck.isSound) return true;
     const { refused } = this.#tokenCheck;
     if (refused === undefined) task.stopWaiting = this.#tokenCheck.wait(() => this.#attempt(task));
     else this.#tasks.fail(task, refused.code, refused.message);

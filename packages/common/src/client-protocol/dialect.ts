@@ -12,18 +12,13 @@ export interface Dialect {
   downgradeReply(reply: ReplyBody): ReplyBody;
 }
 
-const current: Dialect = {
-  upgradeRequest: (request) => request,
+/** Release 0.8 supports cluster version 8. */
+const protocol17: Dialect = {
+  upgradeRequest: (request) => (request.type === 'check-in' ? { ...request, clusterVersionMax: 8 } : request),
   downgradeReply: (reply) => reply,
 };
 
-/** Release 0.8 supports cluster version 8. */
-const protocol17: Dialect = {
-  ...current,
-  upgradeRequest: (request) => (request.type === 'check-in' ? { ...request, clusterVersionMax: 8 } : request),
-};
-
-/** The dialect of a connection's negotiated version. @internal */
-export function dialectOf(protocolVersion: number | undefined): Dialect {
-  return protocolVersion === 17 ? protocol17 : current;
+/** The dialect of a connection's negotiated version; undefined for the current one. @internal */
+export function dialectOf(protocolVersion: number | undefined): Dialect | undefined {
+  return protocolVersion === 17 ? protocol17 : undefined;
 }

@@ -16,8 +16,8 @@ type JoinReply = Extract<ReplyBody, { type: 'checked-in' }>;
 const joinStateKinds = ['forming', 'member', 'spare', 'elsewhere', 'rejected', 'not-yet'] as const;
 
 /** Whether the request has the optional fields. It then has a tag of its own, and these fields follow the others. */
-export function isExtendedJoin(request: RequestBody): boolean {
-  return request.type === 'check-in' && (request.zone !== undefined || request.volunteers === true);
+export function isExtendedJoin(request: JoinRequest): boolean {
+  return request.zone !== undefined || request.volunteers === true;
 }
 
 export function writeJoinRequest(writer: Writer, request: JoinRequest): void {

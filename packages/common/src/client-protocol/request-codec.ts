@@ -89,7 +89,7 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
     if (resumes !== undefined) writer.uint(resumes.coordinator).uint(resumes.id);
     return;
   }
-  writer.u8(requestKinds.indexOf(isExtendedJoin(body) ? 'extended-check-in' : body.type));
+  writer.u8(requestKinds.indexOf(body.type === 'check-in' && isExtendedJoin(body) ? 'extended-check-in' : body.type));
   switch (body.type) {
     case 'layout':
     case 'status':

@@ -4,7 +4,7 @@
  */
 import { inspect } from 'node:util';
 import type { CommandResult, GroupId } from '@kvorum/common';
-import { hasLeader, KvorumError, plainLevel } from '@kvorum/common';
+import { hasLeader, KvorumError, METADATA_PROTOCOL, plainLevel } from '@kvorum/common';
 import type { OperationResult } from '../../core/index.ts';
 import type { AddResult, CasResult, DeleteResult, GetOptions, GetResult, PutResult, ServedBy } from '../key-value.ts';
 import { concealLink, isLink, largeRedisValueError } from './large-redis-values.ts';
@@ -68,6 +68,8 @@ export function servedBy(
   { level }: GetOptions,
 ): ServedBy {
   const { node, ballot, revision, ageMs } = served;
+  if (protocol === METADATA_PROTOCOL && level === undefined && fellBack === undefined)
+    return { node, ballot, revision, group, level: 'linearizable', ageMs: 0 };
   const plain = plainLevel(protocol);
   const asked = level === 'linearizable:any' ? 'linearizable' : level;
   if (asked === 'linearizable' && plain !== asked) {

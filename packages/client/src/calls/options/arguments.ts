@@ -160,11 +160,10 @@ export function checkTimeout(timeoutMs: unknown): number {
 export function checkLevel({ level = 'linearizable', fallback }: GetOptions): Freshness | undefined {
   if (fallback !== undefined && !fallbacks.includes(fallback))
     throw badArgument(`fallback must be one of ${fallbacks.join(', ')}`, fallback);
+  if (level === 'linearizable' && fallback === undefined) return undefined;
   const parsed = typeof level === 'string' ? parseLevel(level) : undefined;
-  if (parsed === 'linearizable') {
-    if (fallback === undefined) return undefined;
+  if (parsed === 'linearizable')
     throw badRequest('the level linearizable has no fallback, because the leader serves it; use linearizable:any');
-  }
   if (parsed !== undefined) return fallback === undefined ? parsed : { ...parsed, fallback };
   throw badArgument(`level must be one of ${levelNames.join(', ')} (MS in milliseconds, at most one day)`, level);
 }

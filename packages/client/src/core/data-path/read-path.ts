@@ -134,7 +134,7 @@ export class ReadPath {
     }
     // A follower may have forwarded the request.
     if (task.freshness === undefined) channel.leader = body.served.node;
-    if (isPage(body.type)) this.#pages.onPage(node);
+    if (body.type !== 'value' && isPage(body.type)) this.#pages.onPage(node);
     const { fellBack } = task;
     if (body.type !== 'values') {
       this.#channels.observe(channel, body.following?.at(-1) ?? body);

@@ -16,7 +16,6 @@ import type {
   Dialer,
   ErrorCode,
   GroupId,
-  Layout,
   NodeId,
   ReplyBody,
   Request,
@@ -56,13 +55,13 @@ export interface FailedDial {
 
 export interface LinkHost {
   /** Calls back at the end of the turn, when no more requests can join the frame. */
-  atEndOfTurn(flush: () => void): void;
+  readonly atEndOfTurn: (flush: () => void) => void;
   onConnected(address: Address): void;
   onDisconnected(address: Address, reason: string): void;
   /** An attempt to connect has failed. */
   onUnreachable(): void;
-  /** The client's cached layout. */
-  layout?(): Layout | undefined;
+  /** Whether the cached layout has a cluster version that is too old for this client. */
+  readonly isClusterTooOld?: () => boolean;
   /** A reply has named the epoch of the node's layout. */
   onEpoch?(epoch: number): void;
   /** The dialer's estimate, or else the shortest time that connecting to any node has taken; 0 if unknown. */
@@ -141,7 +140,8 @@ export class NodeLink {
   #unansweredSinceMs: number | undefined;
   /** The node's usual latency as a leader. One request at a time is sampled, from the moment that it is sent. */
   readonly #usual = new SmoothedTime(0);
-  readonly #backOff = new BackOff();
+  /** Created when a write first times out. */
+  #backOff: BackOff | undefined;
   /** How long the last connection took to open. It serves as an estimate of the round-trip time. */
   #connectMs = 0;
   #measured: { readonly id: number; readonly askedMs: number } | undefined;
@@ -210,7 +210,7 @@ export class NodeLink {
 
   /** How long to wait for a reply before trying another node. Some requests take three consecutive round trips. */
   get patienceMs(): number {
-    return Math.max(this.usualPatienceMs, this.#backOff.timeoutMs(this.#clock.monotonicMs()));
+    return Math.max(this.usualPatienceMs, this.#backOff?.timeoutMs(this.#clock.monotonicMs()) ?? 0);
   }
 
   /** Like `patienceMs`, for requests that wait for no commit. @internal */
@@ -223,12 +223,14 @@ export class NodeLink {
     const nowMs = this.#clock.monotonicMs();
     // The client itself may have been paused.
     const waitedMs = Math.min(nowMs - attempt.startMs, this.patienceMs);
-    if (waitedMs >= this.#timings.attemptTimeoutMs) this.#backOff.onTimedOut(attempt, waitedMs, nowMs);
+    if (waitedMs < this.#timings.attemptTimeoutMs) return;
+    this.#backOff ??= new BackOff();
+    this.#backOff.onTimedOut(attempt, waitedMs, nowMs);
   }
 
   /** Records the results of a write. Those of a retry may have needed no commit. @internal */
   onWriteAnswered({ startMs, isRetry }: Attempt): void {
-    this.#backOff.onAnswered(!isRetry && this.#clock.monotonicMs() - startMs < this.#timings.attemptTimeoutMs);
+    this.#backOff?.onAnswered(!isRetry && this.#clock.monotonicMs() - startMs < this.#timings.attemptTimeoutMs);
   }
 
   /** Whether a dial has exceeded the connect timeout, and may still open. */
@@ -294,7 +296,7 @@ export class NodeLink {
     const id = this.#lastId;
     const outstanding = { id, body, done, stream, sent: false, cancel: () => void this.#outstanding.delete(id) };
     this.#outstanding.set(id, outstanding);
-    if (needsNewerLayout(this.#host.layout?.(), body)) this.#checkVersion(outstanding);
+    if (this.#host.isClusterTooOld?.() === true && needsNewerLayout(body)) this.#checkVersion(outstanding);
     else this.#enqueue(id);
     return outstanding;
   }

@@ -2,15 +2,18 @@
  * The client's one check of the cluster version. Nodes of the previous release also serve a cluster that was never
  * finalized, and this client may only show and finalize that. Nodes of this release hand out no such layout. Stateless.
  */
-import type { Layout, ReplyBody, RequestBody } from '@kvorum/common';
+import type { ReplyBody, RequestBody } from '@kvorum/common';
 import { clusterVersionOf } from '@kvorum/common';
 import { CLUSTER_VERSION_MAX, needsRaise, releaseOf, SERVED_VERSION_MIN } from '@kvorum/common/internal';
 
 const FOR_ANY_VERSION: ReadonlySet<RequestBody['type']> = new Set(['layout', 'status', 'finalize', 'credit', 'cancel']);
 
-/** Whether the cached layout forbids the request. The node is then asked for its own, as the cache may be stale. */
-export function needsNewerLayout(cached: Layout | undefined, { type }: RequestBody): boolean {
-  return cached !== undefined && needsRaise(cached) && !FOR_ANY_VERSION.has(type);
+/**
+ * Whether a cached layout of too old a version forbids the request. The node is then asked for its own, as the cache
+ * may be stale.
+ */
+export function needsNewerLayout({ type }: RequestBody): boolean {
+  return !FOR_ANY_VERSION.has(type);
 }
 
 /** The refusal of such a request, given the node's answer to `layout`; undefined if the request may be sent. */

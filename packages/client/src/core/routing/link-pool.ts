@@ -19,7 +19,7 @@ export type ConnectionEvent =
   | { readonly type: 'disconnected'; readonly address: Address; readonly reason: string }
   | { readonly type: 'layout'; readonly layout: Layout };
 
-export interface LinkPoolHost extends Pick<LinkHost, 'atEndOfTurn'> {
+export interface LinkPoolHost extends Required<Pick<LinkHost, 'atEndOfTurn' | 'isClusterTooOld'>> {
   layout(): Layout | undefined;
   onEvent(event: ConnectionEvent): void;
   /** A link has connected to an address that was not connected before. */
@@ -164,7 +164,7 @@ export class LinkPool {
    */
   #askAnyNodeAt(address: Address, body: RequestBody, timeoutMs: number, done: OnReply): void {
     const link = new NodeLink(address, this.#ports, {
-      atEndOfTurn: (flush) => this.#host.atEndOfTurn(flush),
+      atEndOfTurn: this.#host.atEndOfTurn,
       onConnected: doNothing,
       onDisconnected: doNothing,
       onUnreachable: doNothing,
@@ -178,12 +178,12 @@ export class LinkPool {
       address,
       { ...this.#ports, dialer: this.#dialer },
       {
-        atEndOfTurn: (flush) => this.#host.atEndOfTurn(flush),
+        atEndOfTurn: this.#host.atEndOfTurn,
         onConnected: () => this.#onConnected(link),
         onDisconnected: (_, reason) => this.#onDown(link, reason),
         onUnreachable: () => this.#onDown(link, 'timed out'),
         nearestConnectMs: () => this.#ports.dialer.expectedConnectMs?.() ?? this.#nearestConnectMs,
-        layout: () => this.#host.layout(),
+        isClusterTooOld: this.#host.isClusterTooOld,
         onEpoch: (epoch) => this.#host.onEpoch(address, epoch),
       },
     );

@@ -4,6 +4,7 @@
  */
 import type { Address, GroupId, Layout, NodeId } from '@kvorum/common';
 import { hasLeader, isSameAddress, KvorumError } from '@kvorum/common';
+import { needsRaise } from '@kvorum/common/internal';
 import type { LinkHost, NodeLink } from '../links/node-link.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
 import type { ClientPorts } from './client-ports.ts';
@@ -43,6 +44,7 @@ export class Routes {
   readonly detours: Detours;
   readonly #ports: ClientPorts;
   readonly #seeds: readonly Address[];
+  #isClusterTooOld = false;
 
   constructor(ports: ClientPorts, seeds: readonly Address[], host: RoutesHost) {
     this.#ports = ports;
@@ -51,7 +53,8 @@ export class Routes {
     this.detours = new Detours(ports, this.nodes);
     this.links = new LinkPool(ports, seeds, {
       layout: () => this.layout,
-      atEndOfTurn: (flush) => host.atEndOfTurn(flush),
+      atEndOfTurn: host.atEndOfTurn,
+      isClusterTooOld: () => this.#isClusterTooOld,
       onEvent: (event) => host.onEvent(event),
       onConnected: (link) => {
         // A distant seed opens after the search for the first layout has moved on.
@@ -65,6 +68,7 @@ export class Routes {
       },
     });
     this.layouts = new LayoutCache(ports, seeds, this.links, host, (layout, former) => {
+      this.#isClusterTooOld = needsRaise(layout);
       this.nodes.onLayout(layout);
       this.links.onLayout(former);
       host.onEvent({ type: 'layout', layout });
@@ -221,11 +225,13 @@ export class Routes {
 
   #nodeUnreachable(node: NodeId): boolean {
     const known = this.nodes.get(node);
-    if (known !== undefined)
-      return known.isSuperseded || this.detours.has(node) || this.#nodeLink(node).trouble !== undefined;
-    // A server has named a node that is newer than the cached layout.
-    this.refresh();
-    return true;
+    if (known === undefined) {
+      // A server has named a node that is newer than the cached layout.
+      this.refresh();
+      return true;
+    }
+    if (known.isSuperseded || (known.detour !== undefined && this.detours.has(node))) return true;
+    return this.#nodeLink(node).trouble !== undefined;
   }
 
   #nodeLink(node: NodeId): NodeLink {

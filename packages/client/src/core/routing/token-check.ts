@@ -42,17 +42,17 @@ export class TokenCheck {
   #refused: KvorumError | undefined;
 
   /** `isAwaited` tells whether the result is still needed. A closed client sends no more requests. */
-  constructor(ports: ClientPorts, routes: Routes, after: Seen | undefined, isAwaited: () => boolean) {
+  constructor(ports: ClientPorts, routes: Routes, after: Seen, isAwaited: () => boolean) {
     this.#ports = ports;
     this.#routes = routes;
     this.#isAwaited = isAwaited;
-    const latestFirst = [...(after?.revisions ?? [])].sort(([, a], [, b]) => b - a);
+    const latestFirst = [...after.revisions].sort(([, a], [, b]) => b - a);
     this.#groups = latestFirst.map(([group]) => group);
     const [latest] = latestFirst;
     this.#open = latest && { group: latest[0], seen: latest[1] };
   }
 
-  /** True if the session token is verified, or if there is none. */
+  /** True if the session token is verified. */
   get isSound(): boolean {
     return this.#open === undefined;
   }

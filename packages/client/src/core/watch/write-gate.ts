@@ -13,11 +13,9 @@ interface Hold {
 }
 
 export class WriteGate {
+  /** True while there is no hold. Every write reads it. */
+  isOpen = true;
   readonly #holds = new Map<GroupId, Set<Hold>>();
-
-  get isOpen(): boolean {
-    return this.#holds.size === 0;
-  }
 
   /** The groups in which a write waits. Writes always wait at the oldest hold. */
   get blockedGroups(): GroupId[] {
@@ -29,9 +27,11 @@ export class WriteGate {
     const hold: Hold = { sinceMs, waiting: new Set() };
     const holds = this.#holds.get(group) ?? new Set();
     this.#holds.set(group, holds.add(hold));
+    this.isOpen = false;
     return () => {
       if (!holds.delete(hold)) return;
       if (holds.size === 0) this.#holds.delete(group);
+      this.isOpen = this.#holds.size === 0;
       for (const retry of hold.waiting) retry();
     };
   }

@@ -207,7 +207,7 @@ export class ClientEndpoint {
       credit === undefined || bytes > 0 || countOf(body) > 1
         ? new OneReply(this, link, id, body, this.#cameInMs)
         : this.#stream(link, id, credit, countOf(body));
-    this.#handler(link.dialect.upgradeRequest(body), responder, link);
+    this.#handler(link.dialect?.upgradeRequest(body) ?? body, responder, link);
   }
 
   /**

@@ -43,7 +43,7 @@ export interface Stream {
 
 /** A client connection as the node sees it. */
 export class ClientLink {
-  readonly dialect: Dialect;
+  readonly dialect: Dialect | undefined;
   /** What the client presented. A credential that arrived in plaintext does not count. */
   readonly credential: Credential;
   readonly principal: number;
@@ -97,7 +97,7 @@ export class ClientLink {
     if (this.#replies !== undefined && this.#replies.length > FRAME_BYTES_MAX / 2) this.flush();
     this.#replies ??= new Writer();
     const before = this.#replies.length;
-    const body = this.dialect.downgradeReply(reply.body);
+    const body = this.dialect?.downgradeReply(reply.body) ?? reply.body;
     writeReply(this.#replies, body === reply.body ? reply : { ...reply, body });
     const bytes = this.#replies.length - before;
     if (reply.more === true) this.#pushedBytes += bytes;
@@ -106,7 +106,7 @@ export class ClientLink {
 
   #sendAlone(reply: Reply, valueBytes: number): number {
     const writer = new Writer(new Uint8Array(valueBytes + REPLY_HEAD_BYTES));
-    writeReply(writer, { ...reply, body: this.dialect.downgradeReply(reply.body) });
+    writeReply(writer, { ...reply, body: this.dialect?.downgradeReply(reply.body) ?? reply.body });
     this.flush();
     if (!this.#closed) this.#send(writer.written);
     return writer.length;

@@ -145,7 +145,8 @@ export class RequestValidator {
 
   #checkOperation(operation: Command | Query, group: GroupId, layout: Layout): GroupReply | undefined {
     // A restore begins with a scan, and only the groups that can scan keep a marker.
-    if (changesRestoreMarker(operation)) return this.#checkSupported(group, layout, 'scan');
+    if (operation.key.length === 0 && changesRestoreMarker(operation))
+      return this.#checkSupported(group, layout, 'scan');
     const unavailable = this.#checkSupported(group, layout, operation.type);
     if (unavailable !== undefined) return unavailable;
     const problem = operationProblem(operation, this.#host.settings.limits) ?? spanProblem(layout, operation);
