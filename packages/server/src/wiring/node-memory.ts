@@ -10,7 +10,7 @@ import { systemClock } from '../adapters/process/system-clock.ts';
 import type { Storages } from '../adapters/storage/storages.ts';
 import type { MemoryBudget } from '../config/memory-budget.ts';
 import { ceilingOf, leaseBytesWithin, limitsWithin, sharesOf } from '../config/memory-shares.ts';
-import type { ProcessMemory } from '../core/features/memory/member-budgets.ts';
+import type { ProcessMemory } from '../core/features/feature-host.ts';
 import { limitSegmentPool } from '../core/state/history/segment-memory.ts';
 
 interface MemoryDependencies {

@@ -76,19 +76,17 @@ describe('with 8 MiB of deleted values around two keys', () => {
     const replies: ReplyBody[] = [];
     const served = { node: 1, ballot: 1, revision: 0 };
     const readScheduler = new ReadScheduler(new ManualClock(), state, defaultSettings);
-    const exports = new Exports(
-      state,
-      { defer: (turn) => void turns.push(turn) },
-      {
-        readScheduler,
-        read: (_, waiter) => waiter.reply({ type: 'page', entries: [], count: 0, next: undefined, served }),
-        flush: (done) => done(),
-        isDiskFull: () => false,
-        applied: () => applied,
-        logState: () => undefined,
-      },
-      defaultSettings,
-    );
+    const exports = new Exports({
+      stateStorage: state,
+      clock: { defer: (turn) => void turns.push(turn) },
+      settings: defaultSettings,
+      applyListeners: new Set(),
+      readScheduler,
+      readOwnReplica: (_, waiter) => waiter.reply({ type: 'page', entries: [], count: 0, next: undefined, served }),
+      flusher: { flushAll: (done) => done() },
+      logStorage: { isFull: false },
+      replicas: new Map([[GROUP, { applied }]]),
+    });
     const take = (body: ReplyBody): void => void replies.push(body);
     exports.start(
       { group: GROUP, splits: 0 },

@@ -526,7 +526,7 @@ export const storageBugs = [
     edits: [
       {
         at: 'Exports.#flush',
-        find: 'this.#host.flush(',
+        find: 'this.#host.flusher.flushAll(',
         replace: '((done) => done())(',
       },
     ],
@@ -540,7 +540,7 @@ export const storageBugs = [
     edits: [
       {
         at: 'Exports.#begin',
-        find: 'const { revision } = storedApplied(group, this.#storage);',
+        find: 'const { revision } = storedApplied(group, this.#host.stateStorage);',
         replace: 'const { revision } = applied;',
       },
     ],

@@ -5,13 +5,13 @@
  * The node to which the client is connected has checked the connection's limits, the client's rights and the request's
  * validity. After the last stage, the write enters the replica's bounded queue (log-replica.ts).
  */
-import type { ExecuteRequest, GroupRequest, Layout, OperationType } from '@kvorum/common';
+import type { ExecuteRequest, GroupRequest, OperationType } from '@kvorum/common';
 import { refusal } from '../messages/replies.ts';
 import type { NextStage, Waiter } from '../messages/waiter.ts';
 import type { DiskGuard } from './disk-space/disk-guard.ts';
 import type { MemoryGuard } from './memory/memory-guard.ts';
 import type { GroupReplica } from '../replication/group-replica.ts';
-import type { DiskSpace } from '../storage/storage-ports.ts';
+import type { FeatureHost } from './feature-host.ts';
 import type { QuotaGuard } from './quotas/quota-guard.ts';
 import type { Coordinator } from './transactions/coordinator.ts';
 
@@ -37,12 +37,7 @@ interface Guards {
   readonly quotas: QuotaGuard;
 }
 
-interface AdmissionHost {
-  readonly logStorage: { readonly space?: DiskSpace | undefined };
-  layout(): Layout;
-}
-
-function stagesOf(host: AdmissionHost, { transactions, memory, disk, quotas }: Guards): readonly Stage[] {
+function stagesOf(host: FeatureHost, { transactions, memory, disk, quotas }: Guards): readonly Stage[] {
   return [
     // 1. A split refuses an early write. An outdated one skips the other stages, because it will not be executed.
     {
@@ -103,7 +98,7 @@ export class Admission {
   readonly #guards: Guards;
   readonly #stages: readonly Stage[];
 
-  constructor(host: AdmissionHost, guards: Guards) {
+  constructor(host: FeatureHost, guards: Guards) {
     this.#guards = guards;
     this.#stages = stagesOf(host, guards);
   }

@@ -202,7 +202,7 @@ export class NodeCore {
 
   /** @internal */
   get quotas(): QuotaStatus[] {
-    return this.#local.groups?.parts.quotaGuard.status ?? [];
+    return this.#local.groups?.parts.features.quotas.status ?? [];
   }
 
   /** Tells the cluster that a gateway of this process works on a large request. See grace-period.ts. @internal */

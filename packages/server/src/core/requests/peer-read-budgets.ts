@@ -14,12 +14,14 @@ const BACKLOG_SHARE = 1 / 4;
 export class PeerReadBudgets {
   readonly #transport: Pick<PeerTransport, 'backlogBytes'>;
   readonly #limits: Limits;
+  readonly #turnListeners: Set<{ endTurn(): void }>;
   readonly #budgets = new Map<NodeId, ReadBudget>();
   readonly #turnBytes = new Map<NodeId, number>();
 
-  constructor(transport: Pick<PeerTransport, 'backlogBytes'>, limits: Limits) {
+  constructor(transport: Pick<PeerTransport, 'backlogBytes'>, limits: Limits, turnListeners: Set<{ endTurn(): void }>) {
     this.#transport = transport;
     this.#limits = limits;
+    this.#turnListeners = turnListeners;
   }
 
   of(peer: NodeId): ReadBudget {
@@ -32,7 +34,8 @@ export class PeerReadBudgets {
   }
 
   endTurn(): void {
-    if (this.#turnBytes.size > 0) this.#turnBytes.clear();
+    this.#turnBytes.clear();
+    this.#turnListeners.delete(this);
   }
 
   #create(peer: NodeId): ReadBudget {
@@ -45,6 +48,7 @@ export class PeerReadBudgets {
         (this.#transport.backlogBytes?.(peer) ?? 0) < peerBacklogBytesMax * BACKLOG_SHARE,
       take: (bytes) => {
         this.#turnBytes.set(peer, turnBytes() + bytes);
+        this.#turnListeners.add(this);
         return true;
       },
     };

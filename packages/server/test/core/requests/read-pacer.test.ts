@@ -315,10 +315,11 @@ describe('a node', () => {
 
 it('a peer has a read budget for each turn, and none while its link is congested', () => {
   const { limits } = settingsWith({ limits: { ...LIMITS, peerBacklogBytesMax: 400 } });
-  const budgets = new PeerReadBudgets({ backlogBytes: (peer) => (peer === 3 ? 100 : 99) }, limits);
+  const turnListeners = new Set();
+  const budgets = new PeerReadBudgets({ backlogBytes: (peer) => (peer === 3 ? 100 : 99) }, limits, turnListeners);
   budgets.of(1).take(LIMITS.readBytesPerConnectionMax);
   expect([1, 2, 3].map((peer) => budgets.of(peer).hasRoom())).toEqual([false, true, false]);
-  budgets.endTurn();
+  for (const listener of turnListeners) listener.endTurn();
   expect(budgets.of(1).hasRoom()).toBe(true);
 });
 

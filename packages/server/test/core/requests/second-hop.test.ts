@@ -6,7 +6,7 @@ import { PeerReadBudgets } from '../../../src/core/requests/peer-read-budgets.ts
 
 /** Returns the waiter of a forwarded request, and the request as the next node decodes it. */
 function relay(request) {
-  const [frame, budgets] = [new Writer(), new PeerReadBudgets({}, settings.limits)];
+  const [frame, budgets] = [new Writer(), new PeerReadBudgets({}, settings.limits, new Set())];
   const forwarder = new Forwarder({
     settings,
     incarnation: 1,

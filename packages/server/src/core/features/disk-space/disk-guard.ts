@@ -28,8 +28,8 @@ import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { NextStage, Waiter } from '../../messages/waiter.ts';
 import { growingCommands, onlyDeletes } from '../../state/growing-commands.ts';
 import { describeBytes } from '../../storage/describe-bytes.ts';
-import type { AppliedStateStorage, DiskSpace } from '../../storage/storage-ports.ts';
 import { refuseUnlessRepeat } from '../../requests/refuse-unless-repeat.ts';
+import type { FeatureHost } from '../feature-host.ts';
 
 type SpaceReport = PeerMessageOf<'disk-space'>;
 
@@ -40,24 +40,6 @@ interface PeerSpace {
   /** The consecutive reports with nothing to spare. */
   readonly emptyReports: number;
   roundsLeft: number;
-}
-
-export interface DiskGuardHost {
-  readonly self: NodeId;
-  readonly space: DiskSpace | undefined;
-  readonly stateStorage: Pick<AppliedStateStorage, 'prefetch'>;
-  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  readonly flusher: { readonly unwrittenBytes: number; flushAll(done: () => void): void; trimLogs(): void };
-  /** Whether a write is waiting for disk space. */
-  isDiskFull(): boolean;
-  /** Whether this node is the sole member of the group, and its WAL waits for disk space. */
-  leadsReadOnly(replica: GroupReplica): boolean;
-  isAlive(peer: NodeId): boolean;
-  /** How long the peer has been suspected; 0 while it is not. */
-  missedForMs(peer: NodeId): number;
-  /** Whether the peer could take over as leader. A node that is low on space says that it could not. */
-  isAvailable(peer: NodeId): boolean;
-  send(to: NodeId, report: SpaceReport): void;
 }
 
 /** The spare space from which a node checks and reports nothing. No writer can use it up between two measurements. */
@@ -85,7 +67,7 @@ const BRIEF_SUSPICION_MS = 2000;
 export class DiskGuard {
   /** Whether this node's disk was full or had less than ample space in the last round, or a peer has reported so. */
   isSpaceScarce = true;
-  readonly #host: DiskGuardHost;
+  readonly #host: FeatureHost;
   readonly #reports = new Map<NodeId, PeerSpace>();
   readonly #spareForHistory = new Map<GroupId, number>();
   #admittedBytes = 0;
@@ -94,12 +76,12 @@ export class DiskGuard {
   #hadSpace = true;
   #isFlushing = false;
 
-  constructor(host: DiskGuardHost) {
+  constructor(host: FeatureHost) {
     this.#host = host;
   }
 
   get isLow(): boolean {
-    return this.#host.space?.isLow === true;
+    return this.#host.logStorage.space?.isLow === true;
   }
 
   /** Rule 7. Undefined while every member has ample space. */
@@ -121,8 +103,8 @@ export class DiskGuard {
    * values.
    */
   shouldPaceDeletes(group: GroupId): boolean {
-    const { space, replicas } = this.#host;
-    if (space === undefined) return false;
+    const { logStorage, replicas } = this.#host;
+    if (logStorage.space === undefined) return false;
     if (replicas.get(group)?.members.some((node) => this.#isBacklogged(node)) === true) return true;
     if (this.#isCrowded(0)) {
       this.#flush();
@@ -147,7 +129,7 @@ export class DiskGuard {
     const { group, commands } = request;
     const readOnly = this.refusalIfReadOnly(replica);
     if (readOnly !== undefined) return waiter.reply(readOnly);
-    if (this.#host.space === undefined || group === METADATA_GROUP) return next(request, waiter);
+    if (this.#host.logStorage.space === undefined || group === METADATA_GROUP) return next(request, waiter);
     if (onlyDeletes(commands) && this.shouldPaceDeletes(group))
       return waiter.reply(
         refusal('busy', `group ${group} is reclaiming the disk space of earlier deletes; retry later`),
@@ -186,7 +168,7 @@ export class DiskGuard {
     if (spareBytes === 0 && this.#hadSpace) this.#host.flusher.trimLogs();
     this.#hadSpace = spareBytes > 0;
     this.#isAmple = spareBytes >= AMPLE_BYTES;
-    this.isSpaceScarce = !this.#isAmple || this.#reports.size > 0 || this.#host.isDiskFull();
+    this.isSpaceScarce = !this.#isAmple || this.#reports.size > 0 || this.#host.logStorage.isFull;
     const wasLimited = this.#spareForHistory.size > 0;
     if (wasLimited || !this.#isAmple || this.#reports.size > 0) this.#limitEntries(spareBytes);
     if (this.#isAmple) return;
@@ -199,7 +181,8 @@ export class DiskGuard {
 
   /** The disk space that this node can still use, beyond what its unflushed changes need. */
   #spareBytes(): number {
-    const { space, flusher } = this.#host;
+    const { flusher } = this.#host;
+    const { space } = this.#host.logStorage;
     if (space === undefined) return Infinity;
     const { freeBytes, reserveBytes, isLow } = space;
     if (isLow || freeBytes < reserveBytes) return 0;
@@ -208,12 +191,12 @@ export class DiskGuard {
 
   /** The disk space that the next flush may use. */
   #flushableBytes(): number {
-    const { freeBytes = Infinity, reserveBytes = 0 } = this.#host.space ?? {};
+    const { freeBytes = Infinity, reserveBytes = 0 } = this.#host.logStorage.space ?? {};
     return Math.max(freeBytes - reserveBytes, UNWRITTEN_SHARE * freeBytes);
   }
 
   #isCrowded(furtherBytes: number): boolean {
-    return this.#host.flusher.unwrittenBytes + furtherBytes > this.#flushableBytes() && !this.#host.isDiskFull();
+    return this.#host.flusher.unwrittenBytes + furtherBytes > this.#flushableBytes() && !this.#host.logStorage.isFull;
   }
 
   /** Rules 6 and 7. Every member may lead groups, so each takes only its share of the space for tombstones. */
@@ -224,7 +207,7 @@ export class DiskGuard {
       let peerBytes = Infinity;
       for (const node of members)
         peerBytes = Math.min(peerBytes, this.#reports.get(node)?.report.spareBytes ?? Infinity);
-      const ownBytes = this.#host.isDiskFull() ? 0 : this.#flushableBytes() / 2 / members.length;
+      const ownBytes = this.#host.logStorage.isFull ? 0 : this.#flushableBytes() / 2 / members.length;
       const bytes = Math.min(ENTRY_TOMBSTONE_BYTES, ownBytes, Math.max(LOW_PEER_TOMBSTONE_BYTES, peerBytes));
       const leastBytes = Math.min(spareBytes, peerBytes);
       logState.expiryPacer.bytesMax = leastBytes < LIMITED_BELOW_BYTES ? Math.floor(bytes) : undefined;
@@ -237,7 +220,9 @@ export class DiskGuard {
   }
 
   #isBacklogged(node: NodeId): boolean {
-    return (node === this.#host.self ? this.#host.space : this.#reports.get(node)?.report)?.isBacklogged === true;
+    return (
+      (node === this.#host.self ? this.#host.logStorage.space : this.#reports.get(node)?.report)?.isBacklogged === true
+    );
   }
 
   #isUp(node: NodeId): boolean {
@@ -248,7 +233,7 @@ export class DiskGuard {
   #blockingMembers({ members }: GroupReplica): NodeId[] {
     const canGoOn = isMajority(
       members,
-      (node) => this.#host.missedForMs(node) < BRIEF_SUSPICION_MS && !this.#isLow(node),
+      (node) => this.#host.heartbeats.missedForMs(node) < BRIEF_SUSPICION_MS && !this.#isLow(node),
     );
     return canGoOn ? [] : members.filter((node) => this.#isLow(node));
   }
@@ -276,7 +261,8 @@ export class DiskGuard {
    * succeed.
    */
   #refusalFor(low: readonly NodeId[], group: GroupId): GroupReply {
-    const { self, space } = this.#host;
+    const { self } = this.#host;
+    const { space } = this.#host.logStorage;
     const describe = (node: NodeId): string =>
       node === self && space !== undefined
         ? `${nodeName(node)} (${describeBytes(space.freeBytes)} free, the reserve is ${describeBytes(space.reserveBytes)})`

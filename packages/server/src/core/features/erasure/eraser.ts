@@ -16,40 +16,14 @@
  * State: that record, and the erasure in progress. Invariant: an erasure stays due until step 4, so an interrupted one
  * starts over.
  */
-import type { GroupId, Layout, Logger, NodeId, Version } from '@kvorum/common';
+import type { GroupId, NodeId, Version } from '@kvorum/common';
 import { METADATA_GROUP, PARTITIONS_MAX } from '@kvorum/common';
 import type { ErasureStatus } from '@kvorum/common/internal';
 import { needsRaise } from '@kvorum/common/internal';
 import type { PurgedFiles } from '../../storage/disposal.ts';
-import type { Scrub } from '../../storage/scrub.ts';
 import { readSealed, seal } from '../../storage/sealed-record.ts';
-import type { NodeRecords } from '../../storage/storage-ports.ts';
-import type { Flusher } from '../../hosting/flusher.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
-
-interface EraserPorts {
-  readonly logger: Logger;
-  readonly purgedFiles?: PurgedFiles;
-  readonly scrub?: Scrub | undefined;
-  readonly nodeRecords?: NodeRecords;
-}
-
-interface EraserHost {
-  readonly self: NodeId;
-  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  readonly flusher: Pick<Flusher, 'flushAll' | 'trimLogs'>;
-  layout(): Layout;
-  /** The groups whose replica is closed and not deleted yet. */
-  leftovers(): readonly GroupId[];
-  isFetching(): boolean;
-  isAlive(node: NodeId): boolean;
-  whenCommitted(done: () => void): void;
-  /**
-   * Names the open cluster snapshots, exports and outgoing transfers. Each keeps the files open that existed when it
-   * began.
-   */
-  readers(): readonly string[];
-}
+import type { FeatureHost } from '../feature-host.ts';
 
 /** What an erasure does for one data group. */
 interface Target {
@@ -78,8 +52,8 @@ const PAUSE_FACTOR = 3;
 const PAUSE_ROUNDS_MAX = 6000;
 
 export class Eraser {
-  readonly #ports: EraserPorts;
-  readonly #host: EraserHost;
+  readonly #host: FeatureHost;
+  readonly #viewNames: () => readonly string[];
   /** The data groups that had data on the node at its last erasure, each with the purge that it had completed. */
   #erased: ReadonlyMap<GroupId, Version> = new Map();
   /** Counts up to `CONFIRM_ROUNDS`, which confirms `#erased`. */
@@ -103,17 +77,17 @@ export class Eraser {
   #setAside: readonly string[];
   #isStopped = false;
 
-  /** Throws CorruptRecord or UnknownFormat. */
-  constructor(ports: EraserPorts, host: EraserHost) {
-    this.#ports = ports;
+  /** `viewNames` names the features' open views of the storage. Throws CorruptRecord or UnknownFormat. */
+  constructor(host: FeatureHost, viewNames: () => readonly string[]) {
     this.#host = host;
-    const record = ports.nodeRecords?.read(RECORD);
+    this.#viewNames = viewNames;
+    const record = host.nodeRecords?.read(RECORD);
     if (record !== undefined)
       readSealed(record, 'the record of the last erasure', RECORD_FORMAT, (reader) => {
         this.#erased = new Map(reader.list(PARTITIONS_MAX, (r) => [r.uint(), r.uint()] as const));
         if (reader.remaining > 0 && reader.bool()) this.#calmRounds = CONFIRM_ROUNDS;
       });
-    this.#setAside = ports.purgedFiles?.setAsideFolders() ?? [];
+    this.#setAside = host.purgedFiles?.setAsideFolders() ?? [];
   }
 
   /** The progress of erasure; undefined on a node that knows of no purge, unless it is drained. */
@@ -122,14 +96,12 @@ export class Eraser {
       const { group, logState } = replica;
       const purges = logState?.coordination?.purges;
       if (logState === undefined || purges === undefined || purges.latest === 0) return [];
-      const erased = this.#ports.purgedFiles === undefined ? purges.completed : this.#erasedPurgeOf(replica);
+      const erased = this.#host.purgedFiles === undefined ? purges.completed : this.#erasedPurgeOf(replica);
       return { group, erasedThrough: erased >= purges.latest ? logState.revision : Math.min(erased, purges.completed) };
     });
     if (groups.length === 0 && this.#erased.size === 0 && !this.#isDrained()) return undefined;
-    if (this.#setAside.length > 0) this.#setAside = this.#ports.purgedFiles?.setAsideFolders() ?? [];
-    const readers = this.#host
-      .readers()
-      .filter((name) => this.#targets !== undefined || this.#oldReaders.includes(name));
+    if (this.#setAside.length > 0) this.#setAside = this.#host.purgedFiles?.setAsideFolders() ?? [];
+    const readers = this.#readers().filter((name) => this.#targets !== undefined || this.#oldReaders.includes(name));
     return {
       groups,
       hasFormerReplicas: this.#host.leftovers().length > 0 || this.#hasDeletedData(),
@@ -141,7 +113,7 @@ export class Eraser {
   }
 
   onHeartbeatRound(): void {
-    const { purgedFiles } = this.#ports;
+    const { purgedFiles } = this.#host;
     if (purgedFiles === undefined || this.#isBlocked()) return;
     const change = this.#isRewriting ? PAUSE_FACTOR : -1;
     this.#pauseRounds = Math.max(0, Math.min(this.#pauseRounds + change, PAUSE_ROUNDS_MAX));
@@ -155,17 +127,22 @@ export class Eraser {
     this.#isStopped = true;
   }
 
+  /** Each of these keeps the files open that existed when it began. */
+  #readers(): string[] {
+    return [...this.#viewNames(), ...this.#host.transferNames()];
+  }
+
   #replicas(): GroupReplica[] {
     return [...this.#host.replicas.values()].filter(({ group }) => group !== METADATA_GROUP);
   }
 
   #isBlocked(): boolean {
-    return this.#isRewriting && this.#ports.purgedFiles?.awaitsReaders() === true;
+    return this.#isRewriting && this.#host.purgedFiles?.awaitsReaders() === true;
   }
 
   /** Whether the node has no data groups, and so hears of no purge. */
   #isDrained(): boolean {
-    return this.#ports.purgedFiles !== undefined && this.#replicas().length === 0;
+    return this.#host.purgedFiles !== undefined && this.#replicas().length === 0;
   }
 
   /** Whether the files may hold purged values of replicas that are gone. */
@@ -243,7 +220,7 @@ export class Eraser {
   #rewrite(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles): void {
     this.#isRewriting = true;
     const done = (isErased: boolean): void => this.#end(targets, files, isErased);
-    this.#host.whenCommitted(() => this.#isStopped || files.erase(done, this.#retryRounds > 0));
+    this.#host.loop.whenCommitted(() => this.#isStopped || files.erase(done, this.#retryRounds > 0));
   }
 
   /**
@@ -265,20 +242,20 @@ export class Eraser {
   /** Records the result of a rewrite, or schedules a retry (step 4). */
   #end(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles, isErased: boolean): void {
     if (this.#isStopped) return;
-    const { logger } = this.#ports;
+    const { logger } = this.#host;
     this.#isRewriting = false;
     if (!isErased) {
       this.#waitedRounds = 0;
       this.#retryRounds = Math.min(2 * this.#retryRounds || RETRY_ROUNDS_MIN, PAUSE_ROUNDS_MAX);
       const message =
-        this.#ports.scrub?.isDamaged === true
+        this.#host.scrub?.isDamaged === true
           ? 'a damaged file holds up the erasure of purged values; retrying'
           : 'too little disk space to erase purged values; retrying. If this repeats, free some disk space';
       return logger.warn(message, { event: 'purge.delayed' });
     }
     this.#reset();
     this.#mayHoldData = targets.size > 0;
-    this.#oldReaders = this.#host.readers();
+    this.#oldReaders = this.#readers();
     this.#setAside = files.setAsideFolders();
     this.#erased = new Map(
       [...targets.keys(), ...this.#spared].map((group) => [group, targets.get(group)?.purge ?? 0]),
@@ -299,7 +276,7 @@ export class Eraser {
     const value = seal(RECORD_FORMAT, (writer) =>
       writer.list([...this.#erased], (w, [group, purge]) => w.uint(group).uint(purge)).bool(this.#isConfirmed()),
     );
-    this.#ports.nodeRecords?.write([{ name: RECORD, value }], () => undefined);
+    this.#host.nodeRecords?.write([{ name: RECORD, value }], () => undefined);
   }
 }
 

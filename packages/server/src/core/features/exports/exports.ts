@@ -8,7 +8,7 @@
  * State: the exports in flight. Invariant: a view is closed once its client has finished, disconnected or stopped
  * reading, because an open view keeps its disk space in use.
  */
-import type { Clock, GroupId, GroupReply, LocalRead, PageEntry, Served, Settings } from '@kvorum/common';
+import type { GroupId, GroupReply, PageEntry, Served } from '@kvorum/common';
 import { ANY_PAGE, keysWith, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ClientAccount, GroupAddress } from '@kvorum/common/internal';
 import { isSaved, Holdings, unlistedAccount, withoutRetainedPages } from '@kvorum/common/internal';
@@ -17,29 +17,15 @@ import { readerOfClient } from '../../messages/reader-id.ts';
 import { refusal } from '../../messages/replies.ts';
 import { storedDiscardFence } from '../../state/discard-table.ts';
 import type { LogState } from '../../replication/applied-view.ts';
-import type { Waiter } from '../../replication/group-replica.ts';
-import type { ReadScheduler, ReadSource } from '../../scheduling/read-scheduler.ts';
-import type { AppliedState } from '../../replication/replication-protocol.ts';
+import type { ReadSource } from '../../scheduling/read-scheduler.ts';
 import { storedApplied } from '../../state/group-state.ts';
 import { withLifetime } from '../../state/key-value/key-record.ts';
 import { MACHINE_RECORD } from '../../state/state-machine.ts';
 import type { Prefetcher } from '../../storage/prefetcher.ts';
 import { SkipBudget } from '../../storage/skip-budget.ts';
-import type { AppliedStateStorage, StateRecord, StateSnapshot } from '../../storage/storage-ports.ts';
+import type { StateRecord, StateSnapshot } from '../../storage/storage-ports.ts';
 import type { Responder } from '../../requests/client-endpoint.ts';
-
-export interface ExportHost {
-  /** @internal */
-  readonly readScheduler: ReadScheduler;
-  /** Reads this node's own replica, and never forwards the read. */
-  read(request: LocalRead, waiter: Waiter): void;
-  /** Calls back once everything applied so far is in the storage. */
-  flush(done: () => void): void;
-  /** Whether a flush would wait for disk space. */
-  isDiskFull(): boolean;
-  applied(group: GroupId): AppliedState | undefined;
-  logState(group: GroupId): LogState | undefined;
-}
+import type { FeatureHost } from '../feature-host.ts';
 
 interface Export {
   readonly group: GroupId;
@@ -75,10 +61,7 @@ const NO_SPACE = 'the disk of this node has no space for the flush that a backup
 const CLOSED = refusal('unavailable', 'this node closed its replicas during the export; retry later');
 
 export class Exports {
-  readonly #storage: AppliedStateStorage;
-  readonly #clock: Pick<Clock, 'defer'>;
-  readonly #settings: Settings;
-  readonly #host: ExportHost;
+  readonly #host: FeatureHost;
   /** All exports, including those that have no view yet. */
   readonly #shares = new Holdings<Responder>();
   readonly #open = new Set<Export>();
@@ -89,19 +72,16 @@ export class Exports {
     claimOf: ({ reader }) => ({ reader, isRange: true, operations: 1 }),
     attempt: (one, prefetcher) => {
       this.#sendPage(one, prefetcher);
-      return this.#settings.limits.exportPageBytes;
+      return this.#host.settings.limits.exportPageBytes;
     },
   };
 
-  constructor(storage: AppliedStateStorage, clock: Pick<Clock, 'defer'>, host: ExportHost, settings: Settings) {
-    this.#storage = storage;
-    this.#clock = clock;
+  constructor(host: FeatureHost) {
     this.#host = host;
-    this.#settings = settings;
   }
 
-  /** The exports that hold a view of the storage. @internal */
-  get names(): string[] {
+  /** @internal */
+  get viewNames(): string[] {
     return Array.from(this.#open, ({ group, served }) => `an export of group ${group} at revision ${served.revision}`);
   }
 
@@ -111,7 +91,7 @@ export class Exports {
       responder.reply(refusal('bad-request', 'an export is a stream and needs initial credit'));
       return;
     }
-    const { exportsMax } = this.#settings.limits;
+    const { exportsMax } = this.#host.settings.limits;
     if (this.#shares.total >= exportsMax * this.#shares.overdraft(account.holder, 1)) {
       account.onRefused('bytes');
       responder.reply(
@@ -144,13 +124,15 @@ export class Exports {
       ageMsMax: 0,
       after: undefined,
     } as const;
-    this.#host.read(latest, { reply });
+    this.#host.readOwnReplica(latest, { reply });
   }
 
   /** Resumes the exports whose intents have finished. @internal */
   onApplied(group: GroupId): void {
-    if (this.#blocked.size === 0 || this.#hasParts(group)) return;
-    const intents = this.#host.logState(group)?.coordination?.intents.all ?? [];
+    if (this.#blocked.size === 0) return void this.#host.applyListeners.delete(this);
+    this.#host.applyListeners.add(this);
+    if (this.#hasParts(group)) return;
+    const intents = this.#stateOf(group)?.coordination?.intents.all ?? [];
     const oldest = [...intents].find(({ writes }) => writes.length > 0);
     for (const one of this.#blocked) {
       if (one.group !== group || (oldest !== undefined && oldest.revision <= one.served.revision)) continue;
@@ -159,17 +141,21 @@ export class Exports {
     }
   }
 
+  #stateOf(group: GroupId): LogState | undefined {
+    return this.#host.replicas.get(group)?.logState;
+  }
+
   #hasParts(group: GroupId): boolean {
-    return [...(this.#host.logState(group)?.coordination?.intents.all ?? [])].some(({ isPart }) => isPart);
+    return [...(this.#stateOf(group)?.coordination?.intents.all ?? [])].some(({ isPart }) => isPart);
   }
 
   #flush(one: Blocked): void {
     const { group, responder } = one;
-    const lastPart = () => this.#host.logState(group)?.coordination?.intents.lastFinishedPart;
+    const lastPart = () => this.#stateOf(group)?.coordination?.intents.lastFinishedPart;
     const before = lastPart();
-    if (this.#host.isDiskFull()) return this.#refuse(responder, refusal('unavailable', NO_SPACE));
+    if (this.#host.logStorage.isFull) return this.#refuse(responder, refusal('unavailable', NO_SPACE));
     this.#flushing.add(responder);
-    this.#host.flush(() => {
+    this.#host.flusher.flushAll(() => {
       if (!this.#flushing.delete(responder)) return;
       if (lastPart() === before) return this.#begin(one);
       this.#blocked.add(one);
@@ -183,23 +169,23 @@ export class Exports {
   }
 
   #begin({ group, splits, served: { node, ballot }, responder, reader }: Blocked): void {
-    const applied = this.#host.applied(group);
+    const applied = this.#host.replicas.get(group)?.applied;
     if (applied === undefined || applied.isBeingReplaced) {
       this.#refuse(responder, refusal('unavailable', `group ${group} is installing a snapshot; retry later`));
       return;
     }
-    if ((this.#host.logState(group)?.splits ?? 0) !== splits) {
+    if ((this.#stateOf(group)?.splits ?? 0) !== splits) {
       this.#refuse(responder, refusal('wrong-group', `group ${group} was split before its export began`));
       return;
     }
-    const view = this.#storage.snapshot(group, keysWith(Uint8Array.of(MACHINE_RECORD)));
-    const { revision } = storedApplied(group, this.#storage);
-    const logMs = this.#host.logState(group)?.logMs ?? 0;
+    const view = this.#host.stateStorage.snapshot(group, keysWith(Uint8Array.of(MACHINE_RECORD)));
+    const { revision } = storedApplied(group, this.#host.stateStorage);
+    const logMs = this.#stateOf(group)?.logMs ?? 0;
     const entryOf = (record: StateRecord): PageEntry => {
       const entry = applied.entryOf(record);
       return entry.deadlineMs === undefined ? entry : withLifetime(entry, { deadlineMs: entry.deadlineMs }, logMs);
     };
-    const discardedBefore = storedDiscardFence({ group, storage: this.#storage });
+    const discardedBefore = storedDiscardFence({ group, storage: this.#host.stateStorage });
     const one: Export = {
       group,
       served: { node, ballot, revision },
@@ -238,7 +224,8 @@ export class Exports {
   #sendPage(one: Export, prefetcher: Prefetcher): void {
     const { responder, view, served } = one;
     if (!this.#isWanted(one)) return;
-    const nextPart = (): readonly StateRecord[] => view.next(this.#settings.limits.exportPageBytes, new SkipBudget());
+    const nextPart = (): readonly StateRecord[] =>
+      view.next(this.#host.settings.limits.exportPageBytes, new SkipBudget());
     const records = one.records.length > 0 ? one.records : prefetcher.read(nextPart);
     if (records === undefined) return;
     if (records.length === 0) {
@@ -254,7 +241,7 @@ export class Exports {
     one.records = live.slice(PAGE_KEYS_MAX);
     responder.push({ type: 'page', entries, count: entries.length, next: undefined, served });
     one.isReading = false;
-    this.#clock.defer(() => this.#push(one));
+    this.#host.clock.defer(() => this.#push(one));
   }
 
   #end(one: Export): void {
@@ -274,7 +261,7 @@ export class Exports {
     }
     for (const one of this.#open) {
       if (!one.isReading) one.idleRounds += 1;
-      if (one.idleRounds <= this.#settings.timings.exportIdleRoundsMax) continue;
+      if (one.idleRounds <= this.#host.settings.timings.exportIdleRoundsMax) continue;
       this.#end(one);
       one.responder.reply(
         refusal('unavailable', `the export of group ${one.group} timed out because the client stopped reading`),

@@ -16,7 +16,7 @@ import { nodeRequest, soleOutcome } from '../../messages/sole-command.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
 import { Prefetcher } from '../../storage/prefetcher.ts';
-import type { SweepHost } from './sweep-host.ts';
+import type { FeatureHost } from '../feature-host.ts';
 import { SweepPass } from './sweep-pass.ts';
 import type { Sweeping } from './sweep-steps.ts';
 
@@ -24,7 +24,7 @@ const DELAY_MS_MIN = 100;
 const DELAY_MS_MAX = 5000;
 
 export class GroupSweep {
-  readonly #host: SweepHost;
+  readonly #host: FeatureHost;
   readonly #replica: GroupReplica;
   readonly #term: number;
   /** A pass relies on one division of the keys, so a split ends the sweep. */
@@ -42,7 +42,7 @@ export class GroupSweep {
   #isStopped = false;
 
   /** `nextSequence` tells this node's transactions apart, because its coordinator joins those that it cannot. */
-  constructor(host: SweepHost, replica: GroupReplica, tables: CoordinationView, nextSequence: () => number) {
+  constructor(host: FeatureHost, replica: GroupReplica, tables: CoordinationView, nextSequence: () => number) {
     this.#host = host;
     this.#replica = replica;
     this.#term = replica.term.number;

@@ -5,19 +5,23 @@
  */
 import type { GroupId } from '@kvorum/common';
 import { GroupSweep } from './group-sweep.ts';
-import type { SweepHost } from './sweep-host.ts';
+import type { FeatureHost } from '../feature-host.ts';
 
 export class IndexSweeper {
-  readonly #host: SweepHost;
+  readonly #host: FeatureHost;
   readonly #sweeps = new Map<GroupId, GroupSweep>();
   #transactions = 0;
   #isStopped = false;
 
-  constructor(host: SweepHost) {
+  constructor(host: FeatureHost) {
     this.#host = host;
   }
 
-  /** Must be called when a replica has applied entries, and when it has begun to lead. */
+  onLeading(group: GroupId): void {
+    this.wake(group);
+  }
+
+  /** Must be called when a replica with indexes has applied entries. */
   wake(group: GroupId): void {
     const replica = this.#host.replicas.get(group);
     const tables = replica?.term.node === this.#host.self ? replica.logState?.coordination : undefined;
@@ -31,8 +35,7 @@ export class IndexSweeper {
     sweep.wake();
   }
 
-  /** Must be called when a replica has closed. */
-  forget(group: GroupId): void {
+  onReplicaClosed(group: GroupId): void {
     this.#sweeps.get(group)?.stop();
     this.#sweeps.delete(group);
   }

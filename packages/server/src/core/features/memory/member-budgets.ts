@@ -12,32 +12,14 @@
  * State: the last report of each node, and the limits that followed from them in the last heartbeat round. Invariant: a
  * limit reaches the applied state only through a log entry.
  */
-import type { GroupId, Layout, NodeId, Settings } from '@kvorum/common';
+import type { GroupId, NodeId } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
 import { PARTS_HOME, shareOf } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../../messages/peer-protocol.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
+import type { FeatureHost } from '../feature-host.ts';
 
 type Report = PeerMessageOf<'memory'>;
-
-/** The memory budget of the process. */
-export interface ProcessMemory {
-  /** Whether the process has used it up. */
-  readonly isFull: boolean;
-  /** The most that the leases and the registered indexes of all replicas may take. */
-  readonly leaseBytesMax: number;
-}
-
-interface BudgetsHost {
-  readonly self: NodeId;
-  readonly settings: Settings;
-  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  /** In a quiet round, no replica and no peer's liveness has changed. */
-  readonly quietRounds: { readonly isQuiet: boolean };
-  layout(): Layout;
-  isAlive(peer: NodeId): boolean;
-  send(to: NodeId, report: Report): void;
-}
 
 interface GroupLimits {
   /** The limits that the leader writes into its entries; see `EntryHeader`. */
@@ -51,16 +33,14 @@ interface GroupLimits {
 const REPORT_ROUNDS = 10;
 
 export class MemberBudgets {
-  readonly #host: BudgetsHost;
-  readonly #memory: ProcessMemory | undefined;
+  readonly #host: FeatureHost;
   readonly #reports = new Map<NodeId, Report>();
   readonly #limits: GroupLimits[] = [];
   #rounds = 0;
   #hasNewReport = false;
 
-  constructor(host: BudgetsHost, memory: ProcessMemory | undefined) {
+  constructor(host: FeatureHost) {
     this.#host = host;
-    this.#memory = memory;
   }
 
   /**
@@ -121,14 +101,14 @@ export class MemberBudgets {
   }
 
   #isReportDue(): boolean {
-    const isFull = this.#memory?.isFull ?? false;
+    const isFull = this.#host.memory?.isFull ?? false;
     return this.#rounds % REPORT_ROUNDS === 0 || isFull !== this.#reports.get(this.#host.self)?.isFull;
   }
 
   /** Rule 1. */
   #report(replicas: readonly GroupReplica[]): Report {
     const { self, settings } = this.#host;
-    const { isFull = false, leaseBytesMax = Infinity } = this.#memory ?? {};
+    const { isFull = false, leaseBytesMax = Infinity } = this.#host.memory ?? {};
     const sessionBytes = Math.floor(settings.limits.keptReplyBytesPerNodeMax / replicas.length);
     const report: Report = {
       type: 'memory',
@@ -139,7 +119,7 @@ export class MemberBudgets {
     };
     const isDue = this.#isReportDue();
     this.#reports.set(self, report);
-    if (!isDue || this.#memory === undefined) return report;
+    if (!isDue || this.#host.memory === undefined) return report;
     const partsHome = this.#host.layout().groups[PARTS_HOME]?.members ?? [];
     for (const node of new Set([...partsHome, ...replicas.flatMap(({ hosts }) => hosts)]))
       if (node !== self) this.#host.send(node, report);

@@ -15,7 +15,7 @@
  * State: the groups that wait under rules 2 and 3, and those that go next. Invariant: while a group waits, a flush or a
  * WAL write is in flight.
  */
-import type { CommandCursor, ExecuteRequest, GroupId, Layout, Limits } from '@kvorum/common';
+import type { CommandCursor, ExecuteRequest, GroupId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName, RETRY_AFTER_MS_MAX } from '@kvorum/common';
 import { shareOf } from '@kvorum/common/internal';
 import type { Refused } from '../../messages/replies.ts';
@@ -23,17 +23,7 @@ import { refusal } from '../../messages/replies.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import { growingCommands } from '../../state/growing-commands.ts';
 import type { MemberBudgets } from './member-budgets.ts';
-
-export interface MemoryGuardHost {
-  readonly limits: Limits;
-  readonly memory: { readonly isFull: boolean } | undefined;
-  readonly budgets: Pick<MemberBudgets, 'limitsOf'>;
-  readonly disk: { readonly isFull: boolean };
-  readonly replicas: { readonly size: number };
-  readonly flusher: { readonly unwrittenBytes: number; hurry(): void };
-  readonly loop: { readonly uncommittedBytes: number; wake(group: GroupId): void };
-  layout(): Layout;
-}
+import type { FeatureHost } from '../feature-host.ts';
 
 const SMALL_REQUEST_BYTES = 4096;
 /**
@@ -55,13 +45,15 @@ const FEW_LEASES = 64;
 const FEW_REGISTRATION_BYTES = 64 * 1024;
 
 export class MemoryGuard {
-  readonly #host: MemoryGuardHost;
+  readonly #host: FeatureHost;
+  readonly #budgets: MemberBudgets;
   readonly #waiting = new Set<GroupId>();
   readonly #toApply = new Set<GroupId>();
   readonly #granted = new Set<GroupId>();
 
-  constructor(host: MemoryGuardHost) {
+  constructor(host: FeatureHost, budgets: MemberBudgets) {
     this.#host = host;
+    this.#budgets = budgets;
   }
 
   /** The refusal of a write under rules 1 and 4; undefined if it is admitted. */
@@ -69,7 +61,7 @@ export class MemoryGuard {
     if (request.group === METADATA_GROUP) return undefined;
     const { commands, group } = request;
     const isBehind = this.#exceeds(commands.weight > SMALL_REQUEST_BYTES ? LARGE_SHARE : SMALL_SHARE);
-    const fullHost = this.#host.budgets.limitsOf(group)?.fullHost;
+    const fullHost = this.#budgets.limitsOf(group)?.fullHost;
     if (!isBehind && fullHost === undefined && this.#host.memory?.isFull !== true) return undefined;
     for (const cursor of growingCommands(commands)) {
       if (isBehind) {
@@ -92,6 +84,7 @@ export class MemoryGuard {
   shouldWait(group: GroupId): boolean {
     if (group === METADATA_GROUP || !this.#exceeds(1)) return false;
     this.#waiting.add(group);
+    this.#host.turnListeners.add(this);
     return true;
   }
 
@@ -100,17 +93,18 @@ export class MemoryGuard {
    * reads and deletes must continue.
    */
   mayApply(group: GroupId): boolean {
-    if (group === METADATA_GROUP || this.#host.disk.isFull) return true;
+    if (group === METADATA_GROUP || this.#host.logStorage.isFull) return true;
     const isNext = this.#granted.delete(group) || this.#toApply.size === 0;
     if (isNext && !this.#exceeds(1)) return true;
     this.#toApply.add(group);
+    this.#host.turnListeners.add(this);
     return false;
   }
 
   endTurn(): void {
-    if (this.#toApply.size + this.#waiting.size === 0) return;
+    if (this.#toApply.size + this.#waiting.size === 0) return void this.#host.turnListeners.delete(this);
     const isBehind = this.#exceeds(1);
-    if (isBehind && !this.#host.disk.isFull) return;
+    if (isBehind && !this.#host.logStorage.isFull) return;
     for (const group of this.#toApply) this.#granted.add(group);
     this.#wakeAll(this.#toApply);
     if (!isBehind) this.#wakeAll(this.#waiting);
@@ -124,7 +118,7 @@ export class MemoryGuard {
   /** The remedy for a command that rule 4 refuses; undefined if it is admitted. */
   #remedyFor(cursor: CommandCursor, { logState }: Pick<GroupReplica, 'logState'>, principal = 0): string | undefined {
     if (cursor.type === 'put' || cursor.type === 'add' || logState === undefined) return undefined;
-    const { replicas, limits, memory } = this.#host;
+    const { replicas, settings, memory } = this.#host;
     if (cursor.type === 'index-register') {
       const indexes = logState.coordination?.indexes;
       if (indexes === undefined || indexes.registrationOf(cursor.decode().key) !== undefined) return undefined;
@@ -136,13 +130,17 @@ export class MemoryGuard {
       const isModest = principal !== 0 && logState.coordination?.leases.hasFewerThan(few, principal) === true;
       return !isModest && logState.leaseBytes * replicas.size > LEASE_BYTES_MIN ? 'end leases and locks' : undefined;
     }
-    if (memory?.isFull !== true || logState.keptReplyBytes <= KEPT_REPLY_SHARE * limits.keptReplyBytesPerNodeMax)
+    if (
+      memory?.isFull !== true ||
+      logState.keptReplyBytes <= KEPT_REPLY_SHARE * settings.limits.keptReplyBytesPerNodeMax
+    )
       return undefined;
     return 'wait until idle sessions with large replies have expired';
   }
 
   #exceeds(share: number): boolean {
-    const { flusher, loop, limits } = this.#host;
+    const { flusher, loop } = this.#host;
+    const { limits } = this.#host.settings;
     if (flusher.unwrittenBytes + loop.uncommittedBytes <= share * limits.unwrittenBytesPerNodeMax) return false;
     flusher.hurry();
     return true;

@@ -17,7 +17,7 @@ import { PrefixIndex } from '../../state/usage/prefix-index.ts';
 import type { Tally } from '../../state/usage/usage-table.ts';
 import { Prefetcher } from '../../storage/prefetcher.ts';
 import type { PinnedState } from '../../storage/storage-ports.ts';
-import type { QuotaHost } from './quota-host.ts';
+import type { FeatureHost } from '../feature-host.ts';
 
 interface Count {
   readonly replica: GroupReplica;
@@ -35,30 +35,31 @@ const HIDDEN_PREFIXES = [hiddenKinds.owner, hiddenKinds.named].map((kind) => map
 const RECORD_KEY_BYTES = hiddenKinds.owner.length + ATTACHMENT_ID_BYTES;
 
 export class FirstCounts {
-  readonly #host: QuotaHost;
-  readonly #quietRounds: { readonly isQuiet: boolean };
+  readonly #host: FeatureHost;
   readonly #prefetcher: Prefetcher;
   readonly #flushing = new Set<GroupReplica>();
   readonly #counts: Count[] = [];
   #cancelStep: CancelTimer | undefined;
 
-  constructor(host: QuotaHost, quietRounds: { readonly isQuiet: boolean }) {
+  constructor(host: FeatureHost) {
     this.#host = host;
-    this.#quietRounds = quietRounds;
     this.#prefetcher = new Prefetcher(host.stateStorage, () => this.#schedule(0));
   }
 
-  /** The counts that hold a pin. */
-  get names(): string[] {
+  get viewNames(): string[] {
     return this.#counts.map(({ replica }) => `the first count of a quota in group ${replica.group}`);
   }
 
   onHeartbeatRound(): void {
-    if (!this.#quietRounds.isQuiet) this.update();
+    if (!this.#host.quietRounds.isQuiet) this.#update();
+  }
+
+  onLayout(): void {
+    if (this.#host.layout().quotas !== undefined) this.#update();
   }
 
   /** Brings the tallies of all replicas in line with the layout. */
-  update(): void {
+  #update(): void {
     const { quotas = [] } = this.#host.layout();
     for (const replica of this.#host.replicas.values()) {
       const tallies = replica.logState?.coordination?.usage.tallies;

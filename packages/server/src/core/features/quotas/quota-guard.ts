@@ -33,7 +33,7 @@ import { isWarm, COLD } from '../../storage/cold-read.ts';
 import { Prefetcher } from '../../storage/prefetcher.ts';
 import type { DecideRequest } from '../transactions/intent-uses.ts';
 import type { QuotaAccount, Survey, Verdict } from './quota-account.ts';
-import type { QuotaHost } from './quota-host.ts';
+import type { FeatureHost } from '../feature-host.ts';
 import { Surveyor } from './surveyor.ts';
 
 interface Write {
@@ -64,7 +64,7 @@ const UNCOUNTED = refusal(
 );
 
 export class QuotaGuard {
-  readonly #host: QuotaHost;
+  readonly #host: FeatureHost;
   readonly #surveyor: Surveyor;
   /** The waiting writes by session, oldest first. A write without a session waits alone. */
   readonly #waiting = new Map<string | Write, Write[]>();
@@ -75,7 +75,7 @@ export class QuotaGuard {
   /** The kind of survey that the waiting writes need. */
   #wanted: 'wait' | 'wait-for-exact' | undefined;
 
-  constructor(host: QuotaHost) {
+  constructor(host: FeatureHost) {
     this.#host = host;
     this.#surveyor = new Surveyor(host, (survey) => this.#onSurvey(survey));
   }

@@ -13,7 +13,7 @@ import { notLeader } from '../../messages/replies.ts';
 import { PrefixIndex } from '../../state/usage/prefix-index.ts';
 import type { Survey } from './quota-account.ts';
 import { QuotaAccount } from './quota-account.ts';
-import type { QuotaHost } from './quota-host.ts';
+import type { FeatureHost } from '../feature-host.ts';
 
 /**
  * The fewest heartbeat rounds between idle surveys. With more partitions than that, a node asks one partition per round
@@ -27,7 +27,7 @@ const TIMEOUT_ROUNDS = 20;
 const CLIENT_FLUSH_REST_MS = 500;
 
 export class Surveyor {
-  readonly #host: QuotaHost;
+  readonly #host: FeatureHost;
   readonly #onSurvey: (survey: Survey) => void;
   #quotas: readonly Quota[] | undefined;
   #quotasAtStart: readonly Quota[] | undefined;
@@ -38,7 +38,7 @@ export class Surveyor {
   /** The groups that rest from a flush for a client, each with the reads that share the next one. */
   readonly #resting = new Map<GroupId, (() => void)[]>();
 
-  constructor(host: QuotaHost, onSurvey: (survey: Survey) => void) {
+  constructor(host: FeatureHost, onSurvey: (survey: Survey) => void) {
     this.#host = host;
     this.#onSurvey = onSurvey;
   }

@@ -11,7 +11,7 @@ import { groupOfKey, mapKeyToBytes, METADATA_GROUP } from '@kvorum/common';
 import { splitsOf, UNLINKED_NOTES } from '@kvorum/common/internal';
 import { nodeRequest, soleOutcome } from '../../messages/sole-command.ts';
 import type { QuotaGuard } from './quota-guard.ts';
-import type { QuotaHost } from './quota-host.ts';
+import type { FeatureHost } from '../feature-host.ts';
 
 interface Note {
   readonly group: GroupId;
@@ -32,13 +32,13 @@ const NOTES_IN_FLIGHT_MAX = 64;
 const EXPIRY = { type: 'ttl', ttlMs: 300_000 } as const;
 
 export class UnlinkedNotes {
-  readonly #host: QuotaHost;
+  readonly #host: FeatureHost;
   readonly #guard: Pick<QuotaGuard, 'status'>;
   readonly #notes: Note[] = [];
   #inFlight = 0;
   #round = 0;
 
-  constructor(host: QuotaHost, guard: Pick<QuotaGuard, 'status'>) {
+  constructor(host: FeatureHost, guard: Pick<QuotaGuard, 'status'>) {
     this.#guard = guard;
     this.#host = host;
   }

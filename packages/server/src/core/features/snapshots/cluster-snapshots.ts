@@ -10,19 +10,19 @@
  * that began after it arrived, and shares it with all that waited; the pins of a barrier are dropped when its last
  * client has gone, is idle, or has read for too long.
  */
-import type { CancelTimer, Metrics, NodeId, RequestBody } from '@kvorum/common';
+import type { CancelTimer, NodeId, RequestBody } from '@kvorum/common';
 import { METADATA_PROTOCOL, nodeName } from '@kvorum/common';
 import { hasPhrase, Holdings, splitsOf } from '@kvorum/common/internal';
 import type { Waiter } from '../../replication/group-replica.ts';
 import type { Refused } from '../../messages/replies.ts';
 import { refusal, wrongGroup } from '../../messages/replies.ts';
 import type { ClientLink, Responder } from '../../requests/client-endpoint.ts';
-import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
 import { Barrier } from './barrier.ts';
 import type { PinMessage } from '../../messages/pin-protocol.ts';
 import { Pins } from './pins.ts';
 import type { SnapshotHost, SnapshotRead } from './snapshot-host.ts';
-import { expired, RENEWAL_ROUNDS, REST_FACTOR } from './snapshot-host.ts';
+import { expired, RENEWAL_ROUNDS, REST_FACTOR, snapshotHostOf } from './snapshot-host.ts';
+import type { FeatureHost } from '../feature-host.ts';
 
 type SnapshotRequest = Extract<RequestBody, { type: 'snapshot' }>;
 
@@ -61,9 +61,13 @@ export class ClusterSnapshots {
   #rounds = 0;
   #isStopped = false;
 
-  constructor(host: SnapshotHost, storage: AppliedStateStorage, metrics: Metrics) {
-    this.#host = host;
-    this.pins = new Pins(host, storage, metrics);
+  constructor(host: FeatureHost) {
+    this.#host = snapshotHostOf(host, this);
+    this.pins = new Pins(this.#host);
+  }
+
+  get viewNames(): string[] {
+    return this.pins.names;
   }
 
   /** Pushes the snapshot's id, or replies with the reason why there is none. */
@@ -216,7 +220,7 @@ export class ClusterSnapshots {
     const name = nodeName(coordinator);
     if (!this.#host.layout().nodes.some((node) => node.id === coordinator))
       return expired(`${name} has left the cluster`);
-    if (this.#host.hasStopped(coordinator) || this.#host.hasRestarted(coordinator, id))
+    if (this.#host.heartbeats.hasEnded(coordinator) || this.#host.hasRestarted(coordinator, id))
       return expired(`${name} has stopped`);
     return refusal('unavailable', `the client cannot reach ${name}, which holds the snapshot`);
   }

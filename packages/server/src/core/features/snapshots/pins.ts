@@ -13,12 +13,11 @@
  * A quorum may have accepted entries beyond a pin. But followers learn decisions only from the leader, so no client has
  * seen those entries. A new leader's pin includes the whole log that it has adopted.
  */
-import type { ErrorCode, GroupId, GroupReply, Metrics, NodeId } from '@kvorum/common';
+import type { ErrorCode, GroupId, GroupReply, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import { mark } from '../../support/marks.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { Prefetcher } from '../../storage/prefetcher.ts';
-import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
 import type { PauseRequest, PinnedCommit, PinRequest } from '../../messages/pin-protocol.ts';
 import { PinReads } from './pin-reads.ts';
 import { PinnedGroup } from './pinned-group.ts';
@@ -53,19 +52,17 @@ const SMALL_PIN_BYTES = 128 * 1024;
 
 export class Pins {
   readonly #host: SnapshotHost;
-  readonly #storage: AppliedStateStorage;
   readonly #pause: WritePause;
   readonly #reads: PinReads;
   readonly #lost: GroupReply;
   readonly #pins = new Map<number, Pin>();
   readonly #draining = new Set<Pin>();
 
-  constructor(host: SnapshotHost, storage: AppliedStateStorage, metrics: Metrics) {
+  constructor(host: SnapshotHost) {
     this.#host = host;
-    this.#storage = storage;
     this.#reads = new PinReads(host);
     this.#lost = expired(`${nodeName(host.self)} has restarted, or has lost contact with the coordinator`);
-    this.#pause = new WritePause(host, metrics.histogram('snapshot_pause_seconds'), () => {
+    this.#pause = new WritePause(host, host.metrics.histogram('snapshot_pause_seconds'), () => {
       for (const pin of this.#draining) this.#refuse(pin, 'conflict', 'did not apply its committed writes in time');
     });
   }
@@ -85,7 +82,7 @@ export class Pins {
   }
 
   onApplied(group: GroupId): void {
-    if (this.#draining.size === 0) return;
+    if (this.#draining.size === 0) return void this.#host.applyListeners.delete(this);
     for (const pin of this.#draining) if (pin.parts.has(group)) this.#pinIfDrained(pin, [group]);
   }
 
@@ -132,7 +129,8 @@ export class Pins {
       idleRounds: 0,
     };
     const { clusterSnapshotsMax } = this.#host.settings.limits;
-    if (this.#storage.pin === undefined) return this.#refuse(pin, 'unsupported', 'has a storage without snapshots');
+    if (this.#host.stateStorage.pin === undefined)
+      return this.#refuse(pin, 'unsupported', 'has a storage without snapshots');
     if (this.#pins.size >= clusterSnapshotsMax)
       return this.#refuse(
         pin,
@@ -155,6 +153,7 @@ export class Pins {
       return this.#refuse(pin, 'busy', 'has just paused its writers for another snapshot; retry later');
     this.#pins.set(pin.id, pin);
     this.#draining.add(pin);
+    this.#host.applyListeners.add(this);
     this.#pinIfDrained(pin, groups);
   }
 
@@ -185,7 +184,7 @@ export class Pins {
   #viewOf({ replica: { group, logState }, readIndex, ballot }: Part): PinnedGroup | undefined {
     if (logState?.coordination === undefined || logState.isBeingReplaced || logState.index !== readIndex)
       return undefined;
-    const stored = this.#storage.pin?.(group);
+    const stored = this.#host.stateStorage.pin?.(group);
     const served = { node: this.#host.self, ballot, revision: logState.revision };
     return (
       stored && new PinnedGroup(logState.coordination, stored, served, logState.logMs, logState.unflushedEntries())
@@ -213,7 +212,7 @@ export class Pins {
         pin.phase = 'confirmed';
         this.#host.send(pin.coordinator, { step: 'confirmed', barrier: pin.barrier, pin: pin.id });
       };
-      const prefetcher = new Prefetcher(this.#storage, resolve, true);
+      const prefetcher = new Prefetcher(this.#host.stateStorage, resolve, true);
       const reply = (answer: GroupReply): void => {
         if (!this.#pins.has(pin.id)) return;
         if (answer.type !== 'revision' || answer.served.ballot !== ballot || startIndexOf(replica) !== startIndex)

@@ -1,36 +1,62 @@
 /** What the parts of cluster snapshots need from their node, and the rules that both sides share. */
-import type { Clock, GroupId, GroupRequest, Layout, NodeId, Settings } from '@kvorum/common';
-import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
-import type { ReadScheduler } from '../../scheduling/read-scheduler.ts';
+import type { GroupRequest, NodeId } from '@kvorum/common';
+import { nodeName } from '@kvorum/common';
+import type { Waiter } from '../../replication/group-replica.ts';
 import type { Refused } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
 import type { PinMessage } from '../../messages/pin-protocol.ts';
+import type { FeatureHost } from '../feature-host.ts';
 
 export type SnapshotRead = Extract<GroupRequest, { type: 'read' }>;
 
-export interface SnapshotHost {
-  readonly self: NodeId;
-  readonly clock: Clock;
-  readonly settings: Settings;
-  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  /** @internal */
-  readonly readScheduler: ReadScheduler;
-  layout(): Layout;
-  /** The round-trip time to the slowest peer. */
-  roundTripMs(): number;
-  /** Whether the node answers this one. A distant node is probed from now on. */
-  reaches(node: NodeId): boolean;
-  /** Whether the node's process is known to have ended. */
-  hasStopped(node: NodeId): boolean;
-  /** Returns a number that this node has never used, not even before a restart. */
-  nextId(): number;
-  /** Whether the node is known to have restarted since its `nextId` returned `id`. */
-  hasRestarted(node: NodeId, id: number): boolean;
-  /** Sends a message. One that is addressed to this node is delivered in a later turn. */
-  send(to: NodeId, message: PinMessage): void;
-  sendToLeader(request: GroupRequest, waiter: Waiter): void;
-  /** Asks the node to serve the read from the pin that `request.snapshot` names. */
-  readPin(node: NodeId, request: SnapshotRead, waiter: Waiter): void;
+/** Each incarnation numbers its barriers, pins and cluster snapshots within its own range of this size. */
+const IDS_PER_INCARNATION = 2 ** 28;
+
+/** Takes what the node addresses to itself. */
+interface OwnSide {
+  onMessage(from: NodeId, message: PinMessage): void;
+  readonly pins: { read(from: NodeId, request: SnapshotRead, waiter: Waiter): void };
+}
+
+export type SnapshotHost = ReturnType<typeof snapshotHostOf>;
+
+export function snapshotHostOf(host: FeatureHost, own: OwnSide) {
+  const { self, clock, settings, heartbeats } = host;
+  let lastId = host.incarnation * IDS_PER_INCARNATION;
+  return {
+    ...host,
+    /** The round-trip time to the slowest peer. */
+    roundTripMs: (): number => heartbeats.roundTripMs,
+    /** Whether the node answers this one. A distant node is probed from now on. */
+    reaches(node: NodeId): boolean {
+      if (node === self) return true;
+      heartbeats.need(node);
+      return host.isAlive(node);
+    },
+    /** Returns a number that this node has never used, not even before a restart. */
+    nextId(): number {
+      lastId += 1;
+      return lastId;
+    },
+    /** Whether the node is known to have restarted since its `nextId` returned `id`. */
+    hasRestarted: (node: NodeId, id: number): boolean => id < heartbeats.incarnationOf(node) * IDS_PER_INCARNATION,
+    /** Sends a message. One that is addressed to this node is delivered in a later turn. */
+    send(to: NodeId, body: PinMessage): void {
+      if (to === self) clock.defer(() => own.onMessage(self, body));
+      else host.send(to, { type: 'pin', body });
+    },
+    /** Asks the node to serve the read from the pin that `request.snapshot` names. */
+    readPin(node: NodeId, request: SnapshotRead, waiter: Waiter): void {
+      if (node === self) return own.pins.read(self, request, waiter);
+      if (heartbeats.hasEnded(node)) return waiter.reply(expired(`${nodeName(node)} has stopped`));
+      // A silent node may still have its pins, so the read is retried for as long as a silent link is kept.
+      const { peerSilenceRoundsMax, heartbeatRoundMs } = settings.timings;
+      if (heartbeats.missedForMs(node) > peerSilenceRoundsMax * heartbeatRoundMs)
+        return waiter.reply(expired(`${nodeName(node)} does not answer`));
+      heartbeats.need(node);
+      host.forwardTo(node, request, waiter);
+    },
+  };
 }
 
 /** A pause is followed by a rest of this many times its length, so writers have four fifths of the time at least. */

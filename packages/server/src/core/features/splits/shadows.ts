@@ -10,15 +10,14 @@
  * State: the cuts that replicas have reached, and the turn in progress. The progress is in the storage alone.
  * Invariant: after every commit, a group's shadows are the division of its stored records below the cursor.
  */
-import type { CancelTimer, Clock, GroupId, Layout, Logger, Settings } from '@kvorum/common';
+import type { CancelTimer, GroupId, Layout } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
 import type { Counts } from '@kvorum/common/internal';
 import { countsOf, plannedCountsOf } from '@kvorum/common/internal';
 import { Division, isCutFlush } from '../../state/division.ts';
 import { storedApplied } from '../../state/group-state.ts';
 import type { Flush, FlushSteps } from '../../storage/record-span.ts';
-import type { AppliedStateStorage, ReplicatedLogStorage } from '../../storage/storage-ports.ts';
-import type { Flusher, MirroredFlush } from '../../hosting/flusher.ts';
+import type { MirroredFlush } from '../../hosting/flusher.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import { writeBytesWithin } from '../../hosting/transfer/part-sizer.ts';
 import type { CopySizes } from './copy.ts';
@@ -29,23 +28,7 @@ import type { Progress } from './progress.ts';
 import { storedProgress } from './progress.ts';
 import type { SplitNeeds } from './split-needs.ts';
 import { bytesBeyond, RESERVES_KEPT, splitNeedsOf } from './split-needs.ts';
-
-interface ShadowPorts {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly logStorage: Pick<ReplicatedLogStorage, 'space' | 'isFull'>;
-  readonly stateStorage: AppliedStateStorage;
-}
-
-export interface ShadowHost {
-  readonly settings: Settings;
-  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  readonly flusher: Pick<Flusher, 'runBetweenFlushes' | 'unwrittenBytes'>;
-  layout(): Layout;
-  /** The groups whose replica is closed and not deleted yet. */
-  leftovers(): readonly GroupId[];
-  wake(group: GroupId): void;
-}
+import type { FeatureHost } from '../feature-host.ts';
 
 /** How far a node is with the layout's last split. */
 export interface ShadowReport {
@@ -68,8 +51,7 @@ interface Turn {
 }
 
 export class Shadows {
-  readonly #ports: ShadowPorts;
-  readonly #host: ShadowHost;
+  readonly #host: FeatureHost;
   readonly #sizes: CopySizes;
   readonly #pace: CopyPace;
   /** The counts of the cut that each replica has reached, until its commit. */
@@ -85,9 +67,8 @@ export class Shadows {
   #cancelPause: CancelTimer | undefined;
   #isStopped = false;
 
-  constructor(ports: ShadowPorts, host: ShadowHost) {
+  constructor(host: FeatureHost) {
     const { limits } = host.settings;
-    this.#ports = ports;
     this.#host = host;
     this.#sizes = {
       chunkBytes: 2 * limits.snapshotChunkBytes,
@@ -98,8 +79,7 @@ export class Shadows {
 
   /** `isSupported` says whether the storage has shadows, and all data replicas have a log and the built-in machine. */
   get needs(): SplitNeeds & { readonly isSupported: boolean } {
-    const { stateStorage, logStorage } = this.#ports;
-    const { flusher, settings } = this.#host;
+    const { stateStorage, logStorage, flusher, settings } = this.#host;
     const isSupported = this.#dataReplicas().every((replica) => this.#canSplit(replica));
     return { isSupported, ...splitNeedsOf(stateStorage, flusher.unwrittenBytes, logStorage.space, settings.limits) };
   }
@@ -113,7 +93,7 @@ export class Shadows {
     if (planned === undefined && behind.length === 0) return undefined;
     const isReady = behind.every(({ group }) => this.isReady(group, counts));
     const copiedBytes = behind.reduce((sum, { group }) => sum + (this.#progressOf(group)?.copiedBytes ?? 0), 0);
-    const parentBytes = isReady ? 0 : (this.#ports.stateStorage.liveBytes ?? 0) - copiedBytes;
+    const parentBytes = isReady ? 0 : (this.#host.stateStorage.liveBytes ?? 0) - copiedBytes;
     const isShortOfDisk = this.#shortUnder === layout;
     return { counts, isReady, isShortOfDisk, copiedBytes, totalBytes: Math.max(copiedBytes, parentBytes) };
   }
@@ -139,7 +119,7 @@ export class Shadows {
 
   /** Whether the group's flushes wait for a copy, or are mirrored. */
   slowsFlushesOf(group: GroupId): boolean {
-    return this.#isWorking() || this.#ports.stateStorage.shadowNote?.(group) !== undefined;
+    return this.#isWorking() || this.#host.stateStorage.shadowNote?.(group) !== undefined;
   }
 
   /** A replica snapshot has replaced the group's state, and with it the shadows. */
@@ -154,7 +134,7 @@ export class Shadows {
   mirror(replica: GroupReplica, flush: Flush, bytes: number): MirroredFlush {
     if (this.#isWorking()) this.#keepAheadOf(bytes);
     const { group } = replica;
-    const storage = this.#ports.stateStorage;
+    const storage = this.#host.stateStorage;
     if (storage.shadowNote?.(group) === undefined && !isCutFlush(flush)) return flush;
     const counts = this.#keptCountsOf(replica);
     if (isCutFlush(flush) && (counts === undefined || !this.isReady(group, counts)))
@@ -194,7 +174,7 @@ export class Shadows {
 
   #workAfter(pauseMs: number): void {
     if (this.#turn !== undefined || this.#isStopped) return;
-    this.#cancelPause ??= this.#ports.clock.setTimer(pauseMs, () => this.#work());
+    this.#cancelPause ??= this.#host.clock.setTimer(pauseMs, () => this.#work());
   }
 
   /** Begins the next turn. Replicas that stand at a cut come first, and get no pauses. */
@@ -213,7 +193,7 @@ export class Shadows {
     this.#turn = turn;
     const end = (): void => {
       this.#turn = undefined;
-      if (this.#cuts.has(replica)) this.#host.wake(replica.group);
+      if (this.#cuts.has(replica)) this.#host.loop.wake(replica.group);
       this.#workAfter(this.#cuts.size > 0 || this.#pace.isBehind ? 0 : turn.pauseMs);
     };
     flusher.runBetweenFlushes(replica, this.#steps(turn), () => turn.isVoid, end);
@@ -221,7 +201,7 @@ export class Shadows {
 
   #hasWork(replica: GroupReplica): boolean {
     const counts = this.#neededCountsOf(replica);
-    const progress = storedProgress(this.#ports.stateStorage, replica.group);
+    const progress = storedProgress(this.#host.stateStorage, replica.group);
     if (progress !== undefined && !areEqual(progress.counts, counts)) return true;
     return counts !== undefined && this.#mayCopy(replica, counts);
   }
@@ -233,7 +213,7 @@ export class Shadows {
 
   *#steps(turn: Turn): FlushSteps {
     const { replica } = turn;
-    const { clock, stateStorage } = this.#ports;
+    const { clock, stateStorage } = this.#host;
     const { group } = replica;
     if (this.#keptCountsOf(replica) === undefined && this.#hasShadows(replica)) {
       yield { type: 'write', records: [] };
@@ -254,7 +234,7 @@ export class Shadows {
    * No other commit of the group may be in flight.
    */
   #keptCountsOf(replica: GroupReplica): Counts | undefined {
-    const stored = storedProgress(this.#ports.stateStorage, replica.group)?.counts;
+    const stored = storedProgress(this.#host.stateStorage, replica.group)?.counts;
     const isDropped = stored !== undefined && !areEqual(stored, this.#neededCountsOf(replica));
     if (isDropped) this.#dropping.add(replica.group);
     else this.#dropping.delete(replica.group);
@@ -278,7 +258,7 @@ export class Shadows {
 
   /** A shortage lasts for the whole preparation, because dropping the shadows frees the space again. */
   #isShortOfDisk(): boolean {
-    const { logStorage, stateStorage, logger } = this.#ports;
+    const { logStorage, stateStorage, logger } = this.#host;
     const layout = this.#host.layout();
     const wasShort = this.#shortUnder === layout;
     if (wasShort && plannedCountsOf(layout) !== undefined) return true;
@@ -292,24 +272,24 @@ export class Shadows {
   }
 
   #hasRoom(): boolean {
-    return bytesBeyond(RESERVES_KEPT, this.#ports.logStorage.space) >= this.#sizes.commitBytes;
+    return bytesBeyond(RESERVES_KEPT, this.#host.logStorage.space) >= this.#sizes.commitBytes;
   }
 
   #progressOf(group: GroupId): Progress | undefined {
-    return this.#dropping.has(group) ? undefined : storedProgress(this.#ports.stateStorage, group);
+    return this.#dropping.has(group) ? undefined : storedProgress(this.#host.stateStorage, group);
   }
 
   #hasShadows({ group }: GroupReplica): boolean {
-    return this.#ports.stateStorage.shadowNote?.(group) !== undefined;
+    return this.#host.stateStorage.shadowNote?.(group) !== undefined;
   }
 
   #canSplit({ logState }: GroupReplica): boolean {
-    return this.#ports.stateStorage.shadowNote !== undefined && logState?.coordination !== undefined;
+    return this.#host.stateStorage.shadowNote !== undefined && logState?.coordination !== undefined;
   }
 
   #has(group: GroupId): boolean {
     const isKnown = this.#host.replicas.has(group) || this.#host.leftovers().includes(group);
-    return isKnown || storedApplied(group, this.#ports.stateStorage).index > 0;
+    return isKnown || storedApplied(group, this.#host.stateStorage).index > 0;
   }
 
   #divisionOf(group: GroupId, counts: Counts): Division {

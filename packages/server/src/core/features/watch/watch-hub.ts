@@ -11,15 +11,9 @@
  */
 import type {
   CancelTimer,
-  Clock,
   Counter,
   Gauge,
   GroupId,
-  GroupRequest,
-  Layout,
-  Metrics,
-  NodeId,
-  Settings,
   Version,
   WatchEnd,
   WatchRequest,
@@ -29,14 +23,12 @@ import { Arena, WATCH_PROGRESS_MS } from '@kvorum/common';
 import { Holdings } from '@kvorum/common/internal';
 import { instantOf } from '../../support/instant.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
-import type { ProtocolTable } from '../../replication/replication-protocol.ts';
 import type { Refused } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
 import type { Responder } from '../../requests/responder.ts';
 import { ChangeRing } from './change-ring.ts';
 import type { ChangeSink } from '../../state/change-sink.ts';
 import { RESTORE_UNFINISHED } from '../../state/restore-gate.ts';
-import type { AppliedStateStorage } from '../../storage/storage-ports.ts';
 import { checkWatch, isLeaseFeed } from './check-watch.ts';
 import type { RevisionQuery } from './confirmations.ts';
 import { HistoryReader } from './history-reader.ts';
@@ -47,6 +39,7 @@ import type { Turn } from './subscription.ts';
 import type { WatchLink, WatchOwner } from './watch.ts';
 import { Watch } from './watch.ts';
 import { WatchedGroup } from './watched-group.ts';
+import type { FeatureHost } from '../feature-host.ts';
 
 /** A connection does not report when it drains, so congested ones are polled: soon at first, then less often. */
 const POLL_MS = { min: 1, max: 64 };
@@ -58,25 +51,8 @@ const SHED_INTERVAL_MS = 5000;
 const UNREAD_EXPIRIES_SHARE = 1 / 8;
 const REMEDY = 'close some, or watch a common prefix';
 
-export interface WatchHost {
-  readonly self: NodeId;
-  readonly clock: Clock;
-  readonly settings: Settings;
-  readonly metrics: Metrics;
-  readonly protocols: ProtocolTable;
-  readonly stateStorage: Pick<AppliedStateStorage, 'prefetch'>;
-  layout(): Layout;
-  sendToLeader(request: GroupRequest, waiter: Waiter): void;
-  /** Schedules a call of `endTurn`, unless a turn is running. */
-  schedule(): void;
-  /** The group has its first watch, so its replica must apply what it has deferred. */
-  onWatched?(group: GroupId): void;
-  /** Whether a slow disk, a damaged file or packet loss may keep this node's replica behind its leader. @internal */
-  trailsLeader?(group: GroupId): boolean;
-}
-
 export class WatchHub implements WatchOwner {
-  readonly #host: WatchHost;
+  readonly #host: FeatureHost;
   readonly #groups = new Map<GroupId, WatchedGroup>();
   readonly #watches = new Set<Watch>();
   readonly #watchesByLink = new Map<WatchLink, number>();
@@ -99,7 +75,7 @@ export class WatchHub implements WatchOwner {
   readonly #open: Gauge;
   readonly #sentChanges: Counter;
 
-  constructor(host: WatchHost) {
+  constructor(host: FeatureHost) {
     const { metrics, settings } = host;
     this.#host = host;
     const partitions = (): number => host.layout().groups.length - 1;
@@ -128,7 +104,7 @@ export class WatchHub implements WatchOwner {
     return replica;
   }
 
-  closeGroup(id: GroupId): void {
+  onReplicaClosed(id: GroupId): void {
     const group = this.#groups.get(id);
     if (group === undefined) return;
     this.#groups.delete(id);
@@ -149,6 +125,7 @@ export class WatchHub implements WatchOwner {
     const group = this.#groups.get(id);
     if (group === undefined) return;
     this.#uncharged.add(group);
+    this.#host.turnListeners.add(this);
     if (group.isWatched) this.#awake.add(group);
   }
 
@@ -175,19 +152,18 @@ export class WatchHub implements WatchOwner {
       else if (group.splits > watch.splits) watch.end(id, { type: 'moved', epoch: this.#host.layout().epoch });
       else if (group.splits < watch.splits) watch.end(id, { type: 'unavailable' });
       else {
-        if (!group.isWatched) this.#host.onWatched?.(id);
+        // The replica must apply what it has deferred.
+        if (!group.isWatched) this.#host.loop.wake(id);
         group.add(watch, from, now, settings.timings.watchStartMsMax);
         this.#wake(group);
       }
     }
   }
 
-  /** To be called after the replicas' steps, and before the turn's replies are sent. */
   endTurn(): void {
     if (this.#queue.hasCongested) this.#queue.retryCongested();
     if (this.#hasWork()) this.#work();
     if (this.#queue.hasCongested) this.#pollLater();
-    if (this.#uncharged.size === 0) return;
     for (const group of this.#uncharged) {
       const { feeds, expiryFeeds } = group;
       this.#uncharged.delete(group);
@@ -195,6 +171,7 @@ export class WatchHub implements WatchOwner {
       const hasHadExpiries = expiryFeeds.ring.end > 0;
       if (hasHadExpiries) this.#budget.charge(expiryFeeds.ring, expiryFeeds.isEmpty ? UNREAD_EXPIRIES_SHARE : 1);
     }
+    if (this.#watches.size === 0) this.#host.turnListeners.delete(this);
   }
 
   stop(): void {
@@ -207,7 +184,7 @@ export class WatchHub implements WatchOwner {
 
   onReady(watch: Watch): void {
     this.#queue.add(watch);
-    this.#host.schedule();
+    this.#schedule();
   }
 
   onGroupEnded(watch: Watch, group: GroupId, end: WatchEnd | undefined): void {
@@ -290,9 +267,15 @@ export class WatchHub implements WatchOwner {
     this.#host.sendToLeader({ type: 'revision', group: id, atLeast: 0 }, { reply });
   }
 
+  /** Schedules a call of `endTurn`. */
+  #schedule(): void {
+    this.#host.turnListeners.add(this);
+    this.#host.loop.schedule();
+  }
+
   #wake(group: WatchedGroup): void {
     this.#awake.add(group);
-    this.#host.schedule();
+    this.#schedule();
   }
 
   #hasWork(): boolean {
@@ -312,7 +295,7 @@ export class WatchHub implements WatchOwner {
     this.#sentChanges.add(turn.sentChanges);
     if (hasFilledLink) this.#restartPolling();
     // A connection often takes a whole frame at once, and has room again in the next turn.
-    if (hasFilledLink || this.#hasWork()) clock.defer(() => this.#host.schedule());
+    if (hasFilledLink || this.#hasWork()) clock.defer(() => this.#schedule());
   }
 
   /** A group that is not done goes to the back, so that a busy one starves no other. */
@@ -341,7 +324,7 @@ export class WatchHub implements WatchOwner {
         group.refresh();
         this.#awake.add(group);
       }
-      this.#host.schedule();
+      this.#schedule();
     });
   }
 
@@ -350,7 +333,7 @@ export class WatchHub implements WatchOwner {
     const nowMs = this.#host.clock.monotonicMs();
     if (nowMs - this.#shedMs < SHED_INTERVAL_MS) return;
     for (const [id, group] of this.#groups) {
-      if (!group.isWatched || this.#host.trailsLeader?.(id) !== true) continue;
+      if (!group.isWatched || !this.#host.trailsLeader(id)) continue;
       group.endAll({ type: 'unavailable' });
       this.#shedMs = nowMs;
     }
@@ -366,7 +349,7 @@ export class WatchHub implements WatchOwner {
     this.#cancelPoll ??= this.#host.clock.setTimer(this.#pollMs, () => {
       this.#cancelPoll = undefined;
       this.#pollMs = Math.min(2 * this.#pollMs, POLL_MS.max);
-      this.#host.schedule();
+      this.#schedule();
     });
   }
 }

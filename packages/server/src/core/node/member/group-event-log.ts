@@ -34,7 +34,8 @@ export type ElectionCause = 'no-leader' | 'silent' | 'unable' | 'asked';
 export interface GroupEventLogHost {
   readonly self: NodeId;
   readonly disk: { readonly isStalled: boolean };
-  suspects(node: NodeId): boolean;
+  readonly turnListeners: Set<{ endTurn(): void }>;
+  isAlive(node: NodeId): boolean;
 }
 
 export class GroupEventLog {
@@ -151,7 +152,7 @@ export class GroupEventLog {
   #causeOf(group: GroupId, leader: NodeId): ElectionCause {
     if (leader === 0) return 'no-leader';
     if (this.#askedBy.has(group)) return 'asked';
-    return this.#host.suspects(leader) ? 'silent' : 'unable';
+    return !this.#host.isAlive(leader) ? 'silent' : 'unable';
   }
 
   /** Drops the state of a group that this node no longer hosts. */
@@ -163,7 +164,7 @@ export class GroupEventLog {
 
   /** Writes the lines of this turn. */
   endTurn(): void {
-    if (this.#lines.size === 0) return;
+    this.#host.turnListeners.delete(this);
     for (const { kind, level, wording, groups, terms } of this.#lines.values()) {
       const plural = groups.length > 1 ? 's' : '';
       const list = terms.join(', ');
@@ -180,6 +181,7 @@ export class GroupEventLog {
     line.groups.push(group);
     line.terms.push(term);
     this.#lines.set(name, line);
+    this.#host.turnListeners.add(this);
   }
 }
 

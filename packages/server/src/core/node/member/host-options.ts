@@ -18,7 +18,7 @@ import type { ControlMessage } from '../../messages/peer-protocol.ts';
 import type { PeerCommits } from '../../cluster/peers/peer-commits.ts';
 import type { RedisDirectory } from '../../cluster/redis-directory.ts';
 import type { ProtocolTable } from '../../replication/replication-protocol.ts';
-import type { ProcessMemory } from '../../features/memory/member-budgets.ts';
+import type { ProcessMemory } from '../../features/feature-host.ts';
 import type { StateMachineFactory } from '../../state/state-machine.ts';
 import type { Disposal, PurgedFiles } from '../../storage/disposal.ts';
 import type { RebuildStorage } from '../../storage/rebuild-storage.ts';

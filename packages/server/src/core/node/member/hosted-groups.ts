@@ -1,6 +1,6 @@
 /**
  * A running member, as the rest of its node sees it. The work and the state are in its parts: member-parts.ts creates
- * them, and part-lifecycle.ts drives them. docs/internals/architecture.md describes the data path.
+ * them, and this class calls their hooks. docs/internals/architecture.md describes the data path.
  */
 import type { Address, CheckInState, GroupId, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -16,11 +16,22 @@ import type { Router } from '../../requests/router.ts';
 import { GroupLimits } from '../../support/group-limits.ts';
 import { fitToVolume } from '../../storage/fit-to-volume.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
+import { LayoutApplier } from './layout-applier.ts';
 import type { MemberParts } from './member-parts.ts';
 import { wireParts } from './member-parts.ts';
 import type { NodeLoop } from './node-loop.ts';
-import { PartLifecycle } from './part-lifecycle.ts';
-import type { VisibleParts } from './visible-parts.ts';
+import { PeerDispatcher } from './peer-dispatch.ts';
+import { ReplicaEvents } from './replica-events.ts';
+import { ReplicaFactory } from './replica-factory.ts';
+import { RoundDelivery } from './round-delivery.ts';
+import type { Upcalls } from './wiring/wiring.ts';
+
+interface Hooks {
+  /** Does the part's periodic work. `replies` are the peers' answers in the round that has ended. */
+  onHeartbeatRound?(replies: HeartbeatReplies): void;
+  /** Cancels the part's timers, releases what it holds, and refuses the requests that wait in it. */
+  stop?(): void;
+}
 
 export class HostedGroups implements Member {
   readonly self: NodeId;
@@ -28,11 +39,12 @@ export class HostedGroups implements Member {
   readonly exports: Exports;
   readonly watches: WatchHub;
   /** @internal */
-  readonly parts: VisibleParts;
+  readonly parts: MemberParts;
   readonly #ports: HostPorts;
   readonly #options: HostOptions;
-  readonly #parts: MemberParts;
-  readonly #lifecycle: PartLifecycle;
+  readonly #dispatcher: PeerDispatcher;
+  readonly #layoutApplier: LayoutApplier;
+  readonly #hooked: readonly Hooks[];
 
   /**
    * Reads the logs and states of the groups. Throws CorruptRecord, UnknownFormat or UnknownProtocol if one is unusable.
@@ -43,44 +55,96 @@ export class HostedGroups implements Member {
     this.self = options.self;
     this.#ports = ports;
     this.#options = { ...options, settings };
-    const parts = wireParts(ports, loop, this.#options, (replies) => this.#onHeartbeatRound(replies));
-    this.#parts = parts;
-    this.#lifecycle = new PartLifecycle(parts);
+    const upcalls: Upcalls = {
+      onHeartbeatRound: (replies) => this.#onHeartbeatRound(replies),
+      sendToLeader: (request, waiter) => this.router.submitInternal(request, waiter),
+      features: () => parts.features,
+      connect: (layout) => layoutApplier.connect(layout),
+      onLayoutAdopted: (layout, former) => layoutApplier.onAdopted(layout, former),
+      createReplica: (group) => factory.create(group),
+      onReplicaClosed: (group) => events.onClosed(group),
+    };
+    const parts = wireParts({ ports, options: this.#options, loop, upcalls });
+    const dispatcher = new PeerDispatcher(ports, this.#options, parts);
+    const layoutApplier = new LayoutApplier(ports, this.#options, parts, dispatcher);
+    const events = new ReplicaEvents(ports, this.#options, { ...parts, dispatcher, layoutApplier });
+    const factory = new ReplicaFactory(ports, this.#options, { ...parts, events });
     this.parts = parts;
     this.router = parts.router;
-    this.exports = parts.exports;
-    this.watches = parts.watches;
+    this.exports = parts.features.exports;
+    this.watches = parts.features.watches;
+    this.#dispatcher = dispatcher;
+    this.#layoutApplier = layoutApplier;
+    this.#hooked = this.#inOrder();
     parts.set.start();
   }
 
+  /** Every part that has a hook, in the order of the calls. The comments name the orderings that matter. */
+  #inOrder(): readonly Hooks[] {
+    const { parts } = this;
+    return [
+      // These stop first, so that no replica opens, no message arrives and no flush begins while the others stop.
+      parts.set,
+      this.#dispatcher,
+      parts.heartbeats,
+      parts.flusher,
+
+      // The disk is judged first, because most of what follows depends on the verdict.
+      parts.disk,
+      parts.diskSpeed,
+      parts.rebuildGuard,
+      parts.applyHold, // After `rebuildGuard`, whose obstacle ends the hold.
+
+      // After the disk's parts, since a round with a disk fault is not quiet. Before all that skip quiet rounds.
+      parts.quietRounds,
+      parts.diskStallLog,
+      parts.complaints,
+
+      new RoundDelivery(parts, this.#options.measures.leaderless),
+      parts.balancer,
+      parts.layouts,
+      parts.raise,
+      parts.router,
+      parts.sharedTicks,
+      parts.delayNotice, // After the delivery and `router`, which find the delays.
+
+      parts.sender,
+      parts.receiver,
+      parts.readScheduler,
+      parts.features,
+      parts.learning,
+      this.#layoutApplier,
+    ];
+  }
+
   get layout(): Layout {
-    return this.#parts.layouts.current;
+    return this.parts.layouts.current;
   }
 
   get replicas(): ReadonlyMap<GroupId, GroupReplica> {
-    return this.#parts.set.replicas;
+    return this.parts.set.replicas;
   }
 
   /** Whether the disk holds data of a group that this node no longer hosts. */
   get hasLeftovers(): boolean {
-    return this.#parts.set.hasLeftovers;
+    return this.parts.set.hasLeftovers;
   }
 
   get heartbeats(): Pick<Heartbeats, 'need' | 'silentForMs' | 'answerOf' | 'incarnationOf'> {
-    return this.#parts.heartbeats;
+    return this.parts.heartbeats;
   }
 
   get shadows(): Member['shadows'] {
-    return this.#parts.shadows;
+    return this.parts.features.splits;
   }
 
   get heartbeatDelayMs(): number {
-    return this.#parts.heartbeats.delayMs;
+    return this.parts.heartbeats.delayMs;
   }
 
   /** The number of peer frames and messages that failed to decode. */
   get badFrames(): number {
-    return this.#parts.dispatcher.badFrames;
+    return this.#dispatcher.badFrames;
   }
 
   /** Whether this node is in the layout. */
@@ -96,102 +160,105 @@ export class HostedGroups implements Member {
       this.layout.groups.every(({ id, members }) => this.replicas.has(id) || !members.includes(this.self)) &&
       [...this.replicas.values()].every(
         (replica) =>
-          (replica.healthy && !this.#parts.disk.leadsReadOnly(replica)) || !replica.members.includes(this.self),
+          (replica.healthy && !this.parts.disk.leadsReadOnly(replica)) || !replica.members.includes(this.self),
       )
     );
   }
 
   /** Whether the disk is full, or a WAL write has been pending so long that this node steps down as leader. */
   get isDiskStalled(): boolean {
-    return this.#parts.disk.isStalled;
+    return this.parts.disk.isStalled;
   }
 
   /** The size so far of the snapshot that this node is receiving for the group, if any. */
   copiedBytesOf(group: GroupId): number | undefined {
-    return this.#parts.receiver.receivedBytesOf(group);
+    return this.parts.receiver.receivedBytesOf(group);
   }
 
   suspects(node: NodeId): boolean {
-    return this.#parts.heartbeats.suspects.has(node);
+    return this.parts.heartbeats.suspects.has(node);
   }
 
   /** Whether the node is this one, or has answered a heartbeat and is not suspected. */
   answers(node: NodeId): boolean {
-    return this.#parts.liveness.answers(node);
+    return this.parts.liveness.answers(node);
   }
 
   /** For how long the node has been suspected; 0 while it is not. */
   missedForMs(node: NodeId): number {
-    return this.#parts.heartbeats.missedForMs(node);
+    return this.parts.heartbeats.missedForMs(node);
   }
 
   start(): void {
     const { clusterId, nodes, groups, nodeIds } = this.layout;
-    this.#parts.layoutApplier.connect(this.layout);
+    this.#layoutApplier.connect(this.layout);
     const size = `${pluralize(nodes.length, 'node')}, ${pluralize(groups.length - 1, 'partition')}`;
     const outside = removalOf(this.layout, this.#options.instance) === 'dead' ? 'waits as a spare' : 'can be stopped';
     const role = this.isNamed
       ? `this is ${nodeName(this.self)}`
       : `${nodeName(this.self)} was removed, and this server ${outside}`;
     this.#ports.logger.info(`cluster ${clusterId} ${nodeIds === undefined ? 'is formed:' : 'has'} ${size}; ${role}`);
-    this.#parts.heartbeats.start(this.#ports.random);
+    this.parts.heartbeats.start(this.#ports.random);
   }
 
   stop(): void {
-    this.#lifecycle.stop();
+    for (const part of this.#hooked) part.stop?.();
   }
 
   /** Stops and closes the replicas, so that another instance can use the ports. */
   close(): void {
     this.stop();
     this.router.close();
-    this.#parts.set.closeAll();
+    this.parts.set.closeAll();
   }
 
   /** Closes the replicas and deletes the data of all groups. */
   wipe(done: () => void): void {
     this.close();
-    this.#parts.set.wipe(done);
+    this.parts.set.wipe(done);
   }
 
   /** Transfers leadership before a shutdown. Calls back at the end of a heartbeat round with no transfer in flight. */
   handOver(done: () => void): void {
-    this.#parts.balancer.handOver(done);
+    this.parts.balancer.handOver(done);
   }
 
   /** Serves the watches, logs the group events of the turn, and renews the budgets. */
   endTurn(): void {
-    this.#lifecycle.endTurn();
+    const { turnListeners, readScheduler, workBudget } = this.parts;
+    for (const listener of turnListeners) listener.endTurn();
+    readScheduler.endTurn();
+    workBudget.endTurn();
   }
 
   /** Calls back once everything applied so far is on disk. */
   flush(done: () => void): void {
-    this.#parts.flusher.flushAll(done);
+    this.parts.flusher.flushAll(done);
   }
 
   /** Adopts a newer layout, and updates addresses, peers and replicas to match. */
   adoptLayout(layout: Layout): void {
-    this.#parts.layouts.adopt(layout);
+    this.parts.layouts.adopt(layout);
   }
 
   /** Proposes a layout of the next epoch. A concurrent change makes the proposal fail. */
   proposeLayout(next: Layout): void {
-    this.#parts.layouts.propose(next);
+    this.parts.layouts.propose(next);
   }
 
   /** Proposes the address of a member, if the layout has another one. */
   noteAddress(instance: string, address: Address): void {
-    this.#parts.layouts.noteAddress(instance, address);
+    this.parts.layouts.noteAddress(instance, address);
   }
 
   /** Proposes that `next` replace a member that lost its data. Returns the refusal if that is unsafe. */
   replaceNode(lost: NodeId, next: Omit<NodeLayout, 'id'>): CheckInState | undefined {
-    return this.#parts.layouts.replaceNode(lost, next);
+    return this.parts.layouts.replaceNode(lost, next);
   }
 
   #onHeartbeatRound(replies: HeartbeatReplies): void {
     this.#options.peerCommits.save();
-    this.#lifecycle.onHeartbeatRound(replies);
+    for (const part of this.#hooked) part.onHeartbeatRound?.(replies);
     // These belong to the node, and outlive the member.
     this.#options.control?.onHeartbeatRound();
     this.#options.access?.onHeartbeatRound();

@@ -5,49 +5,33 @@
 import type { Layout } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import { establish } from '../../cluster/membership/established.ts';
-import type { LeaderBalancer } from '../../cluster/membership/leader-balancer.ts';
-import type { LearnerGroups } from '../../cluster/membership/learner-groups.ts';
-import type { Heartbeats } from '../../cluster/peers/heartbeats.ts';
-import type { PeerLiveness } from '../../cluster/peers/liveness.ts';
-import type { FirstCounts } from '../../features/quotas/first-counts.ts';
 import { reconcile } from '../../layout/reconcile.ts';
-import type { ReplicaSet } from '../../hosting/replica-set.ts';
-import type { Router } from '../../requests/router.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import type { PeerDispatcher } from './peer-dispatch.ts';
+import type { MemberParts } from './member-parts.ts';
 
 type ApplierPorts = Pick<HostPorts, 'logger' | 'transport'>;
 type ApplierOptions = Pick<HostOptions, 'self' | 'onLayout' | 'onDuplicate'>;
 
-interface ApplierHost {
-  readonly balancer: LeaderBalancer;
-  readonly dispatcher: PeerDispatcher;
-  readonly firstCounts: FirstCounts;
-  readonly heartbeats: Heartbeats;
-  readonly learning: LearnerGroups;
-  readonly liveness: PeerLiveness;
-  readonly router: Router;
-  readonly set: ReplicaSet;
-  layout(): Layout;
-}
-
 export class LayoutApplier {
   readonly #ports: ApplierPorts;
   readonly #options: ApplierOptions;
-  readonly #host: ApplierHost;
+  readonly #host: MemberParts;
+  readonly #dispatcher: PeerDispatcher;
 
-  constructor(ports: ApplierPorts, options: ApplierOptions, host: ApplierHost) {
+  constructor(ports: ApplierPorts, options: ApplierOptions, host: MemberParts, dispatcher: PeerDispatcher) {
     this.#ports = ports;
     this.#options = options;
     this.#host = host;
+    this.#dispatcher = dispatcher;
   }
 
   onAdopted(layout: Layout, former: Layout): void {
-    const { set, learning, balancer, firstCounts } = this.#host;
+    const { set, learning, balancer, features } = this.#host;
     set.adopt(layout);
     learning.onLayout(former, layout);
     balancer.onLayout(former, layout);
-    if (layout.quotas !== undefined) firstCounts.update();
+    features.onLayout();
     this.connect(layout);
     this.#ports.logger.info(`the layout has epoch ${layout.epoch} now`);
     this.#options.onLayout(layout, () => set.onDurable(layout), former);
@@ -57,13 +41,13 @@ export class LayoutApplier {
   /** Points the transport and the heartbeats at the nodes of the layout. */
   connect(layout: Layout): void {
     const { self } = this.#options;
-    const { liveness, dispatcher, heartbeats } = this.#host;
+    const { liveness, heartbeats } = this.#host;
     // The members refuse links from a removed node.
     const isNamed = this.#host.layout().nodes.some(({ id }) => id === self);
     const plan = isNamed ? reconcile([], layout, self) : { peers: [], partners: [] };
     liveness.setPeers(plan);
     this.#ports.transport.setPeers(self, layout.clusterId, plan.peers, {
-      onFrame: (from, frame) => dispatcher.onFrame(from, frame),
+      onFrame: this.#dispatcher.onFrame.bind(this.#dispatcher),
       onLinked: (peer) => heartbeats.onLinked(peer),
       onEnded: (peer) => heartbeats.onEnded(peer),
       onProgress: (peer, direction) => heartbeats.onProgress(peer, direction),

@@ -10,14 +10,17 @@ import type { ElectionCause } from './group-event-log.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { ElsewhereReason } from '../../requests/router.ts';
 import { RequestMetrics } from '../../requests/request-metrics.ts';
-import type { VisibleParts } from './visible-parts.ts';
 
 interface MeasuredMember {
   readonly self: NodeId;
   readonly layout: Layout;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   /** @internal */
-  readonly parts: Pick<VisibleParts, 'clocks' | 'disk' | 'quotaGuard'>;
+  readonly parts: {
+    readonly clocks: { offsetMsOf(peer: NodeId): number | undefined };
+    readonly disk: { readonly isSlowOrHung: boolean };
+    readonly features: { readonly quotas: { readonly status: QuotaStatus[] } };
+  };
   suspects(node: NodeId): boolean;
 }
 
@@ -100,7 +103,7 @@ export class NodeMeasures {
       if (offsetMs !== undefined) this.metrics.gauge('peer_clock_offset_seconds', labels).set(offsetMs / 1000);
     }
     this.metrics.gauge('disk_slow').set(groups.parts.disk.isSlowOrHung ? 1 : 0);
-    this.#collectQuotas(groups.parts.quotaGuard.status);
+    this.#collectQuotas(groups.parts.features.quotas.status);
   }
 
   #collectQuotas(quotas: readonly QuotaStatus[]): void {

@@ -4,58 +4,25 @@
  * State: the count of malformed frames. Invariants: no message is delivered after `stop`, not even the rest of the
  * current frame; a request with a large reply is served once per frame, however often the frame repeats it.
  */
-import type { GroupId, NodeId } from '@kvorum/common';
+import type { NodeId } from '@kvorum/common';
 import { DecodeError, nodeName } from '@kvorum/common';
 import type { HostOptions, HostPorts } from './host-options.ts';
-import type { NodeLoop } from './node-loop.ts';
-import type { LayoutManager } from '../../cluster/membership/layout-manager.ts';
-import type { RebuildGuard } from '../../cluster/membership/rebuild-guard.ts';
 import { decodePeerFrame } from '../../messages/peer-codec.ts';
 import type { CommitCount, PeerMessage } from '../../messages/peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../../messages/peer-protocol.ts';
-import type { ClockWatch } from '../../cluster/peers/clock-watch.ts';
-import type { DiskSpeed } from '../../cluster/peers/disk-speed.ts';
-import type { Heartbeats } from '../../cluster/peers/heartbeats.ts';
-import type { Complaints } from '../../cluster/peers/complaints.ts';
-import type { PeerLiveness } from '../../cluster/peers/liveness.ts';
-import type { GroupReplica } from '../../replication/group-replica.ts';
-import type { SnapshotReceiver } from '../../hosting/transfer/snapshot-receiver.ts';
-import type { SnapshotSender } from '../../hosting/transfer/snapshot-sender.ts';
-import type { DiskGuard } from '../../features/disk-space/disk-guard.ts';
-import type { MemberBudgets } from '../../features/memory/member-budgets.ts';
-import type { Router } from '../../requests/router.ts';
-import type { ClusterSnapshots } from '../../features/snapshots/cluster-snapshots.ts';
+import type { MemberParts } from './member-parts.ts';
 
 type DispatchPorts = Pick<HostPorts, 'logger' | 'logStorage'>;
 type DispatchOptions = Pick<HostOptions, 'measures' | 'peerCommits' | 'onForgotten' | 'control' | 'redis'>;
 
-export interface PeerHandlers {
-  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  readonly loop: Pick<NodeLoop, 'onDecisionRequest'>;
-  readonly heartbeats: Heartbeats;
-  readonly liveness: PeerLiveness;
-  readonly complaints: Complaints;
-  readonly diskSpeed: DiskSpeed;
-  readonly clocks: ClockWatch;
-  readonly layouts: LayoutManager;
-  readonly router: Router;
-  readonly diskGuard: DiskGuard;
-  readonly budgets: MemberBudgets;
-  readonly rebuildGuard: RebuildGuard;
-  readonly snapshots: ClusterSnapshots;
-  readonly sender: SnapshotSender;
-  readonly receiver: SnapshotReceiver;
-  send(to: NodeId, message: PeerMessage): void;
-}
-
 export class PeerDispatcher {
   readonly #ports: DispatchPorts;
   readonly #options: DispatchOptions;
-  readonly #handlers: PeerHandlers;
+  readonly #handlers: MemberParts;
   #badFrames = 0;
   #stopped = false;
 
-  constructor(ports: DispatchPorts, options: DispatchOptions, handlers: PeerHandlers) {
+  constructor(ports: DispatchPorts, options: DispatchOptions, handlers: MemberParts) {
     this.#ports = ports;
     this.#options = options;
     this.#handlers = handlers;
@@ -102,7 +69,7 @@ export class PeerDispatcher {
   }
 
   #onMessage(from: NodeId, message: PeerMessage): void {
-    const { replicas, liveness, layouts, router, sender, receiver } = this.#handlers;
+    const { replicas, liveness, layouts, router, sender, receiver, features } = this.#handlers;
     switch (message.type) {
       case 'heartbeat-request':
         this.#options.redis?.()?.onHeartbeatRequest(from, message.round);
@@ -149,7 +116,7 @@ export class PeerDispatcher {
         router.onForwarded(from, message);
         return;
       case 'pin':
-        this.#handlers.snapshots.onMessage(from, message.body);
+        features.snapshots.onMessage(from, message.body);
         return;
       case 'layout-request':
         this.#handlers.send(from, { type: 'layout', layout: layouts.current });
@@ -173,10 +140,10 @@ export class PeerDispatcher {
         receiver.onLost(from, message);
         return;
       case 'disk-space':
-        this.#handlers.diskGuard.onReport(from, message);
+        features.disk.onReport(from, message);
         return;
       case 'memory':
-        this.#handlers.budgets.onReport(from, message);
+        features.budgets.onReport(from, message);
         return;
       case 'clock-request':
         this.#handlers.clocks.onRequest(from, message);

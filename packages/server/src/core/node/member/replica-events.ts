@@ -1,45 +1,18 @@
 /** Hands each event of a member's replicas to the parts that it concerns, and to the log. Stateless. */
 import type { GroupId } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
-import type { LayoutManager } from '../../cluster/membership/layout-manager.ts';
-import type { LeaderBalancer } from '../../cluster/membership/leader-balancer.ts';
-import type { LearnerGroups } from '../../cluster/membership/learner-groups.ts';
-import type { PeerLiveness } from '../../cluster/peers/liveness.ts';
-import type { IndexSweeper } from '../../features/indexes/index-sweeper.ts';
-import type { ClusterSnapshots } from '../../features/snapshots/cluster-snapshots.ts';
-import type { WatchHub } from '../../features/watch/watch-hub.ts';
-import type { Flusher } from '../../hosting/flusher.ts';
 import type { ReplicaEvent } from '../../replication/replication-protocol.ts';
-import type { ReplicaSet } from '../../hosting/replica-set.ts';
-import type { SnapshotReceiver } from '../../hosting/transfer/snapshot-receiver.ts';
-import type { SnapshotSender } from '../../hosting/transfer/snapshot-sender.ts';
-import type { Exports } from '../../features/exports/exports.ts';
-import type { GroupEventLog } from './group-event-log.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import type { LayoutApplier } from './layout-applier.ts';
-import type { NodeLoop } from './node-loop.ts';
 import type { PeerDispatcher } from './peer-dispatch.ts';
+import type { MemberParts } from './member-parts.ts';
 
 type EventPorts = Pick<HostPorts, 'clock' | 'logStorage'>;
 type EventOptions = Pick<HostOptions, 'measures' | 'onElected' | 'onOtherLog' | 'onLearnt'>;
 
-interface EventHandlers {
-  readonly balancer: LeaderBalancer;
+interface EventHandlers extends MemberParts {
   readonly dispatcher: PeerDispatcher;
-  readonly eventLog: GroupEventLog;
-  readonly exports: Exports;
-  readonly flusher: Flusher;
-  readonly indexSweeper: IndexSweeper;
   readonly layoutApplier: LayoutApplier;
-  readonly layouts: LayoutManager;
-  readonly learning: LearnerGroups;
-  readonly liveness: PeerLiveness;
-  readonly loop: NodeLoop;
-  readonly receiver: SnapshotReceiver;
-  readonly sender: SnapshotSender;
-  readonly set: ReplicaSet;
-  readonly snapshots: ClusterSnapshots;
-  readonly watches: WatchHub;
 }
 
 export class ReplicaEvents {
@@ -63,7 +36,7 @@ export class ReplicaEvents {
         this.#options.onElected?.(group, event.term.number, eventLog.reasonToLead(group));
         if (group === METADATA_GROUP) layouts.onLeadingMetadata();
         layoutApplier.proposeConfigurations();
-        this.#handlers.indexSweeper.wake(group);
+        this.#handlers.features.onLeading(group);
         return;
       case 'heartbeat-changed':
         liveness.broadcast(group);
@@ -116,13 +89,12 @@ export class ReplicaEvents {
   }
 
   onClosed(group: GroupId): void {
-    const { liveness, sender, receiver, eventLog, watches, indexSweeper } = this.#handlers;
+    const { liveness, sender, receiver, eventLog, features } = this.#handlers;
     liveness.onReplicaChanged();
     sender.forget(group);
     receiver.forget(group);
     eventLog.forget(group);
-    watches.closeGroup(group);
-    indexSweeper.forget(group);
+    features.onReplicaClosed(group);
   }
 
   #isHeldUpBySplit(group: GroupId): boolean {
@@ -141,12 +113,9 @@ export class ReplicaEvents {
   }
 
   #onApplied(group: GroupId): void {
-    const { flusher, watches, exports, snapshots, indexSweeper, layouts } = this.#handlers;
+    const { flusher, features, layouts } = this.#handlers;
     flusher.onApplied(group);
-    watches.onApplied(group);
-    exports.onApplied(group);
-    snapshots.pins.onApplied(group);
-    indexSweeper.wake(group);
+    features.onApplied(group);
     if (group === METADATA_GROUP) layouts.onMetadataApplied();
   }
 }

@@ -4,50 +4,23 @@
  *
  * State: the memory of the keys that large transactions hold in all groups.
  */
-import type { GroupId, GroupLayout, Layout } from '@kvorum/common';
+import type { GroupId, GroupLayout } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
 import { countsOf, lineageOf } from '@kvorum/common/internal';
-import type { ApplyHold } from '../../cluster/membership/apply-hold.ts';
-import type { LeaderBalancer } from '../../cluster/membership/leader-balancer.ts';
-import type { LearnerGroups } from '../../cluster/membership/learner-groups.ts';
-import type { PeerLiveness } from '../../cluster/peers/liveness.ts';
-import type { WatchHub } from '../../features/watch/watch-hub.ts';
-import type { DiskGuard } from '../../features/disk-space/disk-guard.ts';
-import type { MemberBudgets } from '../../features/memory/member-budgets.ts';
-import type { MemoryGuard } from '../../features/memory/memory-guard.ts';
 import type { ReplicaHost } from '../../replication/group-replica.ts';
 import { GroupReplica } from '../../replication/group-replica.ts';
 import type { NodeServices } from '../../replication/node-services.ts';
 import { noServices } from '../../replication/node-services.ts';
-import type { ReadScheduler } from '../../scheduling/read-scheduler.ts';
-import type { ReplicaSet } from '../../hosting/replica-set.ts';
 import { UnknownProtocol } from '../../replication/replication-protocol.ts';
-import type { Shadows } from '../../features/splits/shadows.ts';
 import type { ClockReading } from '../../storage/time-stamp.ts';
-import type { WorkBudget } from '../../scheduling/work-budget.ts';
 import type { EntryHeader } from '../../state/batch.ts';
 import { uncreditedWarning } from '../uncredited-warning.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
-import type { NodeLoop } from './node-loop.ts';
 import type { ReplicaEvents } from './replica-events.ts';
+import type { MemberParts } from './member-parts.ts';
 
-interface FactoryHost {
-  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  readonly applyHold: ApplyHold;
-  readonly balancer: LeaderBalancer;
-  readonly budgets: MemberBudgets;
-  readonly diskGuard: DiskGuard;
+interface FactoryHost extends MemberParts {
   readonly events: ReplicaEvents;
-  readonly learning: LearnerGroups;
-  readonly liveness: PeerLiveness;
-  readonly loop: NodeLoop;
-  readonly memoryGuard: MemoryGuard;
-  readonly readScheduler: ReadScheduler;
-  readonly set: Pick<ReplicaSet, 'heirs'>;
-  readonly shadows: Shadows;
-  readonly watches: WatchHub;
-  readonly workBudget: WorkBudget;
-  layout(): Layout;
 }
 
 export class ReplicaFactory {
@@ -66,7 +39,8 @@ export class ReplicaFactory {
   create(layout: GroupLayout): GroupReplica {
     const { self, settings, protocols, incarnation, createMachine, measures } = this.#options;
     const { logStorage, stateStorage, clock, logger } = this.#ports;
-    const { replicas, loop, events, liveness, learning, watches, diskGuard, balancer } = this.#host;
+    const { replicas, loop, events, liveness, learning, balancer } = this.#host;
+    const { watches, disk, splits } = this.#host.features;
     const { metrics } = measures;
     const protocol = protocols.get(layout.protocol);
     if (protocol === undefined) throw new UnknownProtocol(layout, protocols.keys());
@@ -88,12 +62,12 @@ export class ReplicaFactory {
         partitions: () => this.#host.layout().groups.length - 1,
         hostedGroups: () => Math.max(1, replicas.size - (replicas.has(METADATA_GROUP) ? 1 : 0)),
         isObserved: () => watches.isWatched(group),
-        shouldPaceExpiry: () => diskGuard.shouldPaceDeletes(group),
-        spareForHistory: () => diskGuard.spareForHistory(group),
+        shouldPaceExpiry: () => disk.shouldPaceDeletes(group),
+        spareForHistory: () => disk.spareForHistory(group),
         historyShares: () => this.#countOf(group),
         prepareCut: (counts) => this.#prepareCut(group, counts),
-        isPreparingSplit: () => this.#host.shadows.slowsFlushesOf(group),
-        maySkipTo: (splits) => this.#host.set.heirs.maySkipTo(group, splits),
+        isPreparingSplit: () => splits.slowsFlushesOf(group),
+        maySkipTo: (count) => this.#host.set.heirs.maySkipTo(group, count),
         header: (downtime) => this.#headerOf(replica, downtime),
         countsDowntime: true,
         wallMs: () => clock.wallMs(),
@@ -110,7 +84,7 @@ export class ReplicaFactory {
   }
 
   #prepareCut(group: GroupId, counts: readonly number[]): boolean {
-    const isReady = this.#host.shadows.prepareCut(group, counts);
+    const isReady = this.#host.features.splits.prepareCut(group, counts);
     if (isReady) this.#host.set.heirs.beforeCut(group, counts);
     return isReady;
   }
@@ -125,13 +99,14 @@ export class ReplicaFactory {
 
   /** The services that every group gets. */
   #budgetsOf(group: GroupId): NodeServices {
-    const { replicas, workBudget, readScheduler, applyHold, memoryGuard } = this.#host;
+    const { replicas, workBudget, readScheduler, applyHold } = this.#host;
+    const { memory } = this.#host.features;
     return {
       ...noServices,
       workBudget,
       readScheduler,
-      isDiskBehind: () => applyHold.holds(group) || memoryGuard.shouldWait(group),
-      mayApply: () => !applyHold.holds(group) && memoryGuard.mayApply(group),
+      isDiskBehind: () => applyHold.holds(group) || memory.shouldWait(group),
+      mayApply: () => !applyHold.holds(group) && memory.mayApply(group),
       hostedGroups: () => replicas.size,
       keyHolds: this.#keyHolds,
       overdueGroups: () => [...replicas.values()].filter(({ logState }) => logState?.hasOverdue === true).length,
@@ -143,11 +118,11 @@ export class ReplicaFactory {
     { creditMs, lostMs }: Pick<EntryHeader, 'creditMs' | 'lostMs'>,
   ): EntryHeader {
     const layout = this.#host.layout();
-    const { keptReplyBytesMax, sessionBytesMax } = this.#host.budgets.limitsOf(group) ?? {};
+    const { keptReplyBytesMax, sessionBytesMax } = this.#host.features.budgets.limitsOf(group) ?? {};
     return {
       wallMs: Math.max(0, Math.floor(this.#ports.clock.wallMs())),
       shares: this.#countOf(group),
-      spareBytes: this.#host.diskGuard.spareForHistory(group),
+      spareBytes: this.#host.features.disk.spareForHistory(group),
       clusterVersion: clusterVersionOf(layout),
       term: number,
       creditMs,

@@ -4,41 +4,18 @@
  *
  * State: when the last round ended.
  */
-import type { Clock, Counter, GroupId, NodeId } from '@kvorum/common';
+import type { Counter, NodeId } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';
-import type { LeaderBalancer } from '../../cluster/membership/leader-balancer.ts';
-import type { LearnerGroups } from '../../cluster/membership/learner-groups.ts';
 import { answersByGroup } from '../../cluster/peers/heartbeats.ts';
-import type { HeartbeatReplies, PeerLiveness } from '../../cluster/peers/liveness.ts';
-import type { QuietRounds } from '../../cluster/peers/quiet-rounds.ts';
-import type { GroupReplica } from '../../replication/group-replica.ts';
-import type { ReplicaSet } from '../../hosting/replica-set.ts';
-import type { SnapshotReceiver } from '../../hosting/transfer/snapshot-receiver.ts';
-import type { DelayNotice } from './delay-notice.ts';
-import type { DiskFitness } from './disk-fitness.ts';
-import type { NodeFitness } from './node-fitness.ts';
-
-interface DeliveryHost {
-  readonly self: NodeId;
-  readonly clock: Pick<Clock, 'monotonicMs'>;
-  readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
-  readonly balancer: LeaderBalancer;
-  readonly delayNotice: DelayNotice;
-  readonly disk: DiskFitness;
-  readonly fitness: NodeFitness;
-  readonly learning: LearnerGroups;
-  readonly liveness: PeerLiveness;
-  readonly quietRounds: QuietRounds;
-  readonly receiver: SnapshotReceiver;
-  readonly set: Pick<ReplicaSet, 'heirs'>;
-}
+import type { HeartbeatReplies } from '../../cluster/peers/liveness.ts';
+import type { MemberParts } from './member-parts.ts';
 
 export class RoundDelivery {
-  readonly #host: DeliveryHost;
+  readonly #host: MemberParts;
   readonly #leaderlessSeconds: Counter;
   #lastRoundMs: number;
 
-  constructor(host: DeliveryHost, leaderlessSeconds: Counter) {
+  constructor(host: MemberParts, leaderlessSeconds: Counter) {
     this.#host = host;
     this.#leaderlessSeconds = leaderlessSeconds;
     this.#lastRoundMs = host.clock.monotonicMs();

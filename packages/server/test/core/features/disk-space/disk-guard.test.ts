@@ -51,14 +51,13 @@ function rig(low: readonly number[], down: readonly number[] = [], behind: reado
   const replicas = new Map([[1, replica]]);
   const guard = new DiskGuard({
     self: 1,
-    space,
+    logStorage: { space, isFull: false },
     stateStorage,
     replicas,
     flusher,
-    isDiskFull: () => false,
     leadsReadOnly: () => false,
     isAlive: (node) => !down.includes(node),
-    missedForMs: (node) => (down.includes(node) ? group.downForMs : 0),
+    heartbeats: { missedForMs: (node) => (down.includes(node) ? group.downForMs : 0) },
     isAvailable: (node) => ![...down, ...low, ...behind].includes(node),
     send: (_, report) => reports.push(report),
   });

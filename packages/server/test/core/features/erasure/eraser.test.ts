@@ -60,8 +60,10 @@ class Node {
     };
     const layout = () => ({ clusterVersion: 8, nodes: [{ id: 1 }], goal: this.isChanging ? {} : undefined });
     this.eraser = new Eraser(
-      { logger, purgedFiles, nodeRecords },
       {
+        logger,
+        purgedFiles,
+        nodeRecords,
         self: 1,
         replicas: this.replicas,
         flusher: { flushAll: () => undefined, trimLogs },
@@ -69,9 +71,10 @@ class Node {
         leftovers: () => this.leftovers,
         isFetching: () => false,
         isAlive: () => this.follower.isAlive,
-        whenCommitted: (done) => done(),
-        readers: () => this.readers,
+        loop: { whenCommitted: (done) => done() },
+        transferNames: () => [],
       },
+      () => this.readers,
     );
     return this.eraser;
   }

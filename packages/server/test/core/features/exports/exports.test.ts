@@ -19,13 +19,16 @@ function coldExport() {
   const clock = { defer: (turn) => turn(), monotonicMs: () => 0 };
   const host = {
     readScheduler: new ReadScheduler(clock, storage, defaultSettings),
-    read: (_, waiter) => waiter.reply({ type: 'page', entries: [], count: 0, next: undefined, served }),
-    flush: (done) => done(),
-    isDiskFull: () => false,
-    logState: () => undefined,
-    applied: () => ({ entryOf: (record) => replica.state.machine.entryOf(record) }),
+    clock,
+    stateStorage: storage,
+    settings: defaultSettings,
+    applyListeners: new Set(),
+    readOwnReplica: (_, waiter) => waiter.reply({ type: 'page', entries: [], count: 0, next: undefined, served }),
+    flusher: { flushAll: (done) => done() },
+    logStorage: { isFull: false },
+    replicas: new Map([[GROUP, { applied: { entryOf: (record) => replica.state.machine.entryOf(record) } }]]),
   };
-  const exports = new Exports(storage, clock, host, defaultSettings);
+  const exports = new Exports(host);
   const replies: string[] = [];
   const take = (body) => void replies.push(body.entries?.map(({ key }) => text(key)).join() ?? body.type);
   const responder = { reply: take, push: take, credit: 10, isAbandoned: () => false, onCredit: () => undefined };
@@ -65,11 +68,12 @@ it('waits 20 s for a large transaction, and takes no view between two of its par
   storage.load();
   const groups = new LoneGroups();
   const flushes: (() => void)[] = [];
-  Object.assign(host, { logState: () => groups.replica(1).logState, flush: (done) => flushes.push(done) });
+  host.replicas.get(GROUP).logState = groups.replica(1).logState;
+  host.flusher.flushAll = (done) => flushes.push(done);
   const plant = (key) => groups.plant(1, prepare([step.put(key, 'v')], [], { kind: 'part' }));
   const finish = (part) => {
     groups.send(1, commit(part));
-    exports.onApplied(GROUP);
+    for (const listener of host.applyListeners) listener.onApplied(GROUP);
   };
   replies.length = 0;
   exports.start({ group: GROUP, splits: 0 }, responder);

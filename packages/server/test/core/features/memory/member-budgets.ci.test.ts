@@ -73,7 +73,7 @@ it('gives each group a share of a small budget for kept replies and for sessions
     layout: () => ({ groups: [] }),
     send: vi.fn(),
   };
-  const budgets = new MemberBudgets(host as never, { isFull: false, leaseBytesMax: MIB });
+  const budgets = new MemberBudgets({ ...host, memory: { isFull: false, leaseBytesMax: MIB } });
   budgets.onHeartbeatRound();
   expect(budgets.limitsOf(1)).toEqual({});
   limits.keptReplyBytesPerNodeMax = 1205;
@@ -97,7 +97,7 @@ it('marks a host as full by the estimated lease size only if it is down or has a
     layout: () => ({ groups: [], nodes: [{ id: 1 }, { id: 2 }] }),
     send: vi.fn(),
   };
-  const budgets = new MemberBudgets(host as never, { isFull: false, leaseBytesMax: MIB });
+  const budgets = new MemberBudgets({ ...host, memory: { isFull: false, leaseBytesMax: MIB } });
   const fullHostWith = (leaseBytes: number): number | undefined => {
     budgets.onReport(2, { type: 'memory', sessionBytes: MIB, leaseBytes, partBytes: MIB, isFull: false });
     budgets.onHeartbeatRound();
@@ -120,7 +120,7 @@ it("counts the registered indexes against a smaller host's memory for leases", (
     layout: () => ({ groups: [], nodes: [{ id: 1 }, { id: 2 }] }),
     send: vi.fn(),
   };
-  const budgets = new MemberBudgets(host as never, { isFull: false, leaseBytesMax: 9 * MIB });
+  const budgets = new MemberBudgets({ ...host, memory: { isFull: false, leaseBytesMax: 9 * MIB } });
   budgets.onReport(2, { type: 'memory', sessionBytes: MIB, leaseBytes: MIB, partBytes: MIB, isFull: false });
   const fullHostWith = (bytes: number): number | undefined => {
     logState.coordination.indexes.bytes = bytes;

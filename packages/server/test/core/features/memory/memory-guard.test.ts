@@ -18,16 +18,16 @@ const atomic = (lease?: number): Command => {
 
 function rig() {
   const host = {
-    limits: { ...defaultLimits, unwrittenBytesPerNodeMax: 1000 },
+    settings: { limits: { ...defaultLimits, unwrittenBytesPerNodeMax: 1000 } },
     memory: { isFull: false },
-    budgets: { limitsOf: () => undefined },
-    disk: { isFull: false },
+    turnListeners: new Set(),
+    logStorage: { isFull: false },
     replicas: { size: 4 },
     layout: () => ({ groups: { length: 13 } }),
     flusher: { unwrittenBytes: 0, hurry: vi.fn() },
     loop: { uncommittedBytes: 0, wake: vi.fn() },
   };
-  const guard = new MemoryGuard(host);
+  const guard = new MemoryGuard(host, { limitsOf: () => undefined });
   const admits = (command: Command, { group = 1, keptReplyBytes = 0, leaseBytes = 0 } = {}): boolean => {
     const commands = encodeCommands([{ sequence: 0, command }]);
     const request = { type: 'execute', group, session: 1, floor: 0, commands } as const;
@@ -87,7 +87,7 @@ test('replicas take turns at applying while the disk is behind, unless it is ful
   expect(guard.mayApply(1)).toBe(true);
   host.flusher.unwrittenBytes = 1001;
   expect([2, 3, 1].map((group) => guard.mayApply(group))).toEqual([false, false, false]);
-  host.disk.isFull = true;
+  host.logStorage.isFull = true;
   guard.endTurn();
   expect(host.loop.wake.mock.calls.slice(3)).toEqual([[2], [3], [1]]);
   expect(guard.mayApply(2)).toBe(true);

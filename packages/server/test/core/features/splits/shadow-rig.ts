@@ -141,17 +141,18 @@ export class ShadowRig {
     };
     const duration = new MetricsRegistry().histogram('checkpoint_duration_seconds');
     this.flusher = new Flusher(clock, storage, flusherHost, settings, duration);
-    this.shadows = new Shadows(
-      { clock, logger, logStorage, stateStorage: storage },
-      {
-        settings,
-        replicas,
-        flusher: this.flusher,
-        layout: () => this.layout,
-        leftovers: () => [],
-        wake: (group) => this.woken.push(group),
-      },
-    );
+    this.shadows = new Shadows({
+      clock,
+      logger,
+      logStorage,
+      stateStorage: storage,
+      settings,
+      replicas,
+      flusher: this.flusher,
+      layout: () => this.layout,
+      leftovers: () => [],
+      loop: { wake: (group) => this.woken.push(group) },
+    });
   }
 
   /** Stores this many keys. */

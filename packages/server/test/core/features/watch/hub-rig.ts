@@ -54,6 +54,7 @@ export class HubRig {
   readonly #endpoint: ClientEndpoint;
   readonly #replicas = new Map<GroupId, FakeReplica>();
   readonly #links = new Map<WireClient, ClientLink>();
+  readonly #turnListeners = new Set();
   #isScheduled = false;
 
   constructor(limits: Partial<Limits> = {}, partitions = 1) {
@@ -66,7 +67,9 @@ export class HubRig {
       clock,
       settings,
       metrics,
-      schedule,
+      loop: { schedule, wake: () => undefined },
+      turnListeners: this.#turnListeners,
+      trailsLeader: () => false,
       stateStorage: {},
       protocols: new ScriptedProtocol(this.layout.groups[1]?.protocol, allOperationTypes).table,
       layout: () => this.layout,
@@ -151,7 +154,7 @@ export class HubRig {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     this.clock.defer(() => {
-      this.hub.endTurn();
+      for (const listener of this.#turnListeners) listener.endTurn();
       this.#endpoint.flush();
       this.#isScheduled = false;
       this.onTurn();

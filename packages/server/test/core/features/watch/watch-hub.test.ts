@@ -115,7 +115,7 @@ describe('a running watch', () => {
     const stream = rig.connect().watch(prefix(''), { 1: 0, 2: 0 });
     const groups = rig.layout.groups.map((group) => (group.id === 2 ? { ...group, members: [2, 3, 4] } : group));
     rig.layout = { ...rig.layout, epoch: 2, groups };
-    rig.hub.closeGroup(2);
+    rig.hub.onReplicaClosed(2);
     rig.put('a');
     rig.clock.settle();
     expect([stream.of(2).end, stream.keys]).toEqual([{ type: 'moved', epoch: 2 }, ['a']]);

@@ -131,12 +131,12 @@ const scripted = (name = METADATA_PROTOCOL): ScriptedProtocol => new ScriptedPro
 describe("a member's parts", () => {
   it.each([
     ['onHeartbeatRound', (rig: Rig) => rig.clock.advance(3 * defaultSettings.timings.heartbeatRoundMs)],
-    ['endTurn', (rig: Rig) => rig.groups.endTurn()],
     ['stop', (rig: Rig) => rig.groups.stop()],
   ])('are all called equally often, if they have the hook %s', (hook, cause) => {
     const rig = new Rig(layoutOf(1, [1, 2, 3]), scripted().table);
-    const spies = Object.entries(rig.groups.parts)
-      .filter(([, part]) => hook in part)
+    const { loop: _, ...parts } = rig.groups.parts;
+    const spies = [...Object.entries(parts), ...Object.entries(parts.features)]
+      .filter(([, part]) => typeof part?.[hook] === 'function')
       .map(([name, part]) => ({ name, spy: vi.spyOn(part, hook) }));
     cause(rig);
     const calls = Math.max(...spies.map(({ spy }) => spy.mock.calls.length));

@@ -20,9 +20,13 @@ export function sharedHostOf({ ports, options, loop, upcalls }: Wiring, membersh
   };
   return {
     self: options.self,
+    incarnation: options.incarnation,
+    protocols: options.protocols,
     clock: ports.clock,
+    scrub: ports.scrub,
     settings: options.settings,
     loop,
+    turnListeners: new Set<{ endTurn(): void }>(),
     replicas,
     layout: (): Layout => layouts.current,
     applied: (group: GroupId) => replicas.get(group)?.applied,
@@ -36,6 +40,5 @@ export function sharedHostOf({ ports, options, loop, upcalls }: Wiring, membersh
     trailsLeader,
     isAvailable: (node: NodeId) => liveness.isAvailable(node),
     isDelayed: (node: NodeId) => heartbeats.healthOf(node).backlog.isDelayed,
-    isDiskFull: () => ports.logStorage.isFull,
   };
 }

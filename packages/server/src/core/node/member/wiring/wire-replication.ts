@@ -6,9 +6,9 @@ import { judgePeer } from '../../../cluster/peers/peer-health.ts';
 import { QuietRounds } from '../../../cluster/peers/quiet-rounds.ts';
 import type { FlusherHost } from '../../../hosting/flusher.ts';
 import { Flusher } from '../../../hosting/flusher.ts';
+import { SharedTicks } from '../../../hosting/shared-ticks.ts';
 import { GroupLimits } from '../../../support/group-limits.ts';
 import { ReadScheduler } from '../../../scheduling/read-scheduler.ts';
-import { Shadows } from '../../../features/splits/shadows.ts';
 import { SnapshotReceiver } from '../../../hosting/transfer/snapshot-receiver.ts';
 import { SnapshotSender } from '../../../hosting/transfer/snapshot-sender.ts';
 import { WorkBudget } from '../../../scheduling/work-budget.ts';
@@ -18,22 +18,27 @@ import { NodeFitness } from '../node-fitness.ts';
 import type { SharedHost } from './shared-host.ts';
 import type { MembershipParts } from './wire-membership.ts';
 import type { Wiring } from './wiring.ts';
-import { TRANSFERS_PER_INCARNATION } from './wiring.ts';
+
+/** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
+const TRANSFERS_PER_INCARNATION = 2 ** 20;
 
 /** The parts of layers 1 and 2. */
 export type ReplicationParts = MembershipParts & ReturnType<typeof wireReplication>;
 
-export function wireReplication({ ports, options, loop }: Wiring, shared: SharedHost, earlier: MembershipParts) {
-  const { set, learning, heartbeats, liveness, diskSpeed } = earlier;
+export function wireReplication(
+  { ports, options, loop, upcalls }: Wiring,
+  shared: SharedHost,
+  earlier: MembershipParts,
+) {
+  const { learning, heartbeats, liveness, diskSpeed } = earlier;
   const { self, clock, settings, replicas, layout } = shared;
   const { metrics, checkpointDuration } = options.measures;
 
   const transferHost = {
     ...shared,
-    scrub: ports.scrub,
     othersOf: (group: GroupId) => replicas.get(group)?.hosts.filter((node) => node !== self) ?? [],
     onInstalled: (group: GroupId) => {
-      shadows.onInstalled(group);
+      upcalls.features().splits.onInstalled(group);
       replicas.get(group)?.input({ type: 'snapshot-installed' });
     },
   };
@@ -46,15 +51,9 @@ export function wireReplication({ ports, options, loop }: Wiring, shared: Shared
     replicas,
     retainFrom: (group) => sender.retainFrom(group),
     onWritten: (mutation) => sender.onFlushed(mutation),
-    mirror: (replica, flush, bytes) => shadows.mirror(replica, flush, bytes),
+    mirror: (replica, flush, bytes) => upcalls.features().splits.mirror(replica, flush, bytes),
   };
   const flusher = new Flusher(clock, ports.stateStorage, flusherHost, settings, checkpointDuration);
-  const shadows: Shadows = new Shadows(ports, {
-    ...shared,
-    flusher,
-    leftovers: () => set.leftovers,
-    wake: (group) => loop.wake(group),
-  });
   const workBudget = new WorkBudget(clock, settings.limits, (group) => loop.wake(group));
   const groupLimits = new GroupLimits(settings.limits, { partitions: () => layout().groups.length - 1 });
   const readScheduler = new ReadScheduler(clock, ports.stateStorage, settings, () => groupLimits.allShares);
@@ -62,7 +61,6 @@ export function wireReplication({ ports, options, loop }: Wiring, shared: Shared
   const rebuildHost = {
     ...shared,
     flusher,
-    protocols: options.protocols,
     isLearner: () => !learning.isEmpty,
     rebuild: () => options.onRebuild?.(),
   };
@@ -90,7 +88,6 @@ export function wireReplication({ ports, options, loop }: Wiring, shared: Shared
     sender,
     receiver,
     flusher,
-    shadows,
     workBudget,
     readScheduler,
     rebuildGuard,
@@ -99,5 +96,6 @@ export function wireReplication({ ports, options, loop }: Wiring, shared: Shared
     diskStallLog,
     fitness,
     quietRounds,
+    sharedTicks: new SharedTicks(shared),
   };
 }

@@ -2,7 +2,7 @@
 import type { GroupId, GroupLayout, GroupRequest, Layout } from '@kvorum/common';
 import type { HeartbeatReplies } from '../../../cluster/peers/liveness.ts';
 import type { GroupReplica, Waiter } from '../../../replication/group-replica.ts';
-import type { RouterHost } from '../../../requests/router.ts';
+import type { Features } from '../../../features/features.ts';
 import type { HostOptions, HostPorts } from '../host-options.ts';
 import type { NodeLoop } from '../node-loop.ts';
 
@@ -17,14 +17,9 @@ export interface Wiring {
 export interface Upcalls {
   readonly onHeartbeatRound: (replies: HeartbeatReplies) => void;
   readonly sendToLeader: (request: GroupRequest, waiter: Waiter) => void;
-  readonly readPin: RouterHost['readPin'];
+  readonly features: () => Features;
   readonly connect: (layout: Layout) => void;
   readonly onLayoutAdopted: (layout: Layout, former: Layout) => void;
   readonly createReplica: (group: GroupLayout) => GroupReplica;
   readonly onReplicaClosed: (group: GroupId) => void;
 }
-
-/** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
-export const TRANSFERS_PER_INCARNATION = 2 ** 20;
-/** The size of the range in which each incarnation numbers its barriers, pins and cluster snapshots. */
-export const IDS_PER_INCARNATION = 2 ** 28;
