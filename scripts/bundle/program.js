@@ -69,7 +69,7 @@ export async function bundleProgram(dir) {
   return [...main, ...server];
 }
 
-const isOfAws = ({ moduleIds }) => moduleIds.length > 0 && moduleIds.every((id) => AWS_MODULE.test(id));
+const isOfAws = ({ moduleIds }) => moduleIds.some((id) => AWS_MODULE.test(id));
 
 /**
  * Writes the code caches of the program's scripts. A cache holds a file's top-level code and spares V8 the parsing.

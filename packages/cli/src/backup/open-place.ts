@@ -38,8 +38,8 @@ export async function openPlace(
   { output, signal, timeoutMs }: CommandContext,
 ): Promise<Place> {
   if (isS3Url(location)) {
-    const { Bucket } = await import('./s3/bucket.ts');
-    return Bucket.open(location, output.env, { signal, timeoutMs }, allowsInstanceRole);
+    const { S3Place } = await import('./s3/s3-place.ts');
+    return S3Place.open(location, output.env, { signal, timeoutMs }, allowsInstanceRole);
   }
   // A mistyped URL must not become a local folder, which would pass for a remote copy.
   if (/^(?:$|s3:|s3\/\/|[a-z][\w+]+:\/)/i.test(location))

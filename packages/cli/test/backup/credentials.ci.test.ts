@@ -6,8 +6,8 @@ import { afterEach, describe, expect, test, vi } from 'vitest';
 import type { Variables } from '@kvorum/test-support/cli/mock-credentials';
 import { MockCredentials, ROLE_ARN } from '@kvorum/test-support/cli/mock-credentials';
 import { MockS3, refuse } from '@kvorum/test-support/cli/mock-s3';
-import { Bucket } from '../../src/backup/s3/bucket.ts';
-import { withProfileSettings } from '../../src/backup/s3/credential-source.ts';
+import { S3Place } from '../../src/backup/s3/s3-place.ts';
+import { withProfileSettings } from '../../src/backup/s3/profile.ts';
 import { readS3Settings } from '../../src/backup/s3/settings.ts';
 
 const MINUTE = 60_000;
@@ -24,7 +24,7 @@ async function setUp() {
   /** Returns a function that makes a request, and returns its access key. */
   function open(variables: Variables, { allowsInstanceRole = false, timeoutMs = 5000 } = {}) {
     const patience = { signal: stop.signal, timeoutMs };
-    const bucket = new Bucket('s3://bucket/path', aws.useInProcess(variables), patience, allowsInstanceRole);
+    const bucket = new S3Place('s3://bucket/path', aws.useInProcess(variables), patience, allowsInstanceRole);
     return () => bucket.list().then(() => s3.signers.at(-1));
   }
   return { s3, aws, stop, open, services: () => aws.requests.map(({ service }) => service) };
@@ -223,23 +223,23 @@ test('a revoked session is replaced, and a denial stands if the source is down',
   expect(await signer()).toBe('container-2');
 });
 
-test('a profile locates the bucket, unless variables do or static keys win', async () => {
+test('a profile locates the bucket, whatever supplies the keys, unless variables do', async () => {
   const { s3, aws, stop } = await setUp();
   const { HOME } = aws.useInProcess({});
   const settingsOf = async (variables: Variables) => {
-    const { region, bucketUrl } = readS3Settings('s3://b', await withProfileSettings({ HOME, ...variables }));
-    return `${region} ${bucketUrl}`;
+    const { region, endpoints } = readS3Settings('s3://b', await withProfileSettings({ HOME, ...variables }));
+    return `${region} ${endpoints.endpoint}`;
   };
   const lines = [...keyLines('profile'), 'region = eu-north-1', `endpoint_url = ${aws.url}/all`];
   const profile = aws.profile(...lines);
-  expect(await settingsOf({ ...profile, AWS_REGION: '' })).toBe(`eu-north-1 ${aws.url}/all/b`);
+  expect(await settingsOf({ ...profile, AWS_REGION: '' })).toBe(`eu-north-1 ${aws.url}/all`);
   aws.profile(...lines, 'services = own', '[services own]', 's3 =', `  endpoint_url = ${aws.url}/s3`);
-  expect(await settingsOf(profile)).toBe(`eu-north-1 ${aws.url}/s3/b`);
+  expect(await settingsOf(profile)).toBe(`eu-north-1 ${aws.url}/s3`);
   const variables = { AWS_DEFAULT_REGION: 'eu-west-1', AWS_ENDPOINT_URL: aws.url };
-  expect(await settingsOf({ ...profile, ...variables })).toBe(`eu-west-1 ${aws.url}/b`);
+  expect(await settingsOf({ ...profile, ...variables })).toBe(`eu-west-1 ${aws.url}`);
   const withKeys = { ...profile, AWS_ACCESS_KEY_ID: 'static', AWS_SECRET_ACCESS_KEY: 'secret-key' };
-  expect(await withProfileSettings(withKeys)).toEqual(withKeys);
-  const bucket = await Bucket.open('s3://b', aws.useInProcess(profile), { signal: stop.signal, timeoutMs: 5000 });
+  expect(await settingsOf(withKeys)).toBe(`eu-north-1 ${aws.url}/s3`);
+  const bucket = await S3Place.open('s3://b', aws.useInProcess(profile), { signal: stop.signal, timeoutMs: 5000 });
   await bucket.list();
   expect(s3.region).toBe('eu-north-1');
 });

@@ -21,7 +21,7 @@ import { decrypted, encrypted } from '../../src/backup/age/streams.ts';
 import { Folder } from '../../src/backup/folder.ts';
 import { newName, parseName } from '../../src/backup/names.ts';
 import { beyondOwnKeep, expiredAmong } from '../../src/backup/retention.ts';
-import { Bucket } from '../../src/backup/s3/bucket.ts';
+import { S3Place } from '../../src/backup/s3/s3-place.ts';
 import { Series } from '../../src/backup/series.ts';
 
 const HOUR = 3_600_000;
@@ -584,7 +584,7 @@ describe('S3', () => {
     vi.spyOn(timers, 'setTimeout').mockResolvedValue();
     const s3 = await MockS3.start();
     const stop = new AbortController();
-    const bucket = (timeoutMs = 5000) => new Bucket(PLACE, s3.env, { signal: stop.signal, timeoutMs });
+    const bucket = (timeoutMs = 5000) => new S3Place(PLACE, s3.env, { signal: stop.signal, timeoutMs });
     return { s3, stop, bucket, command: (...words: string[]) => run(words, { env: s3.env }) };
   }
 

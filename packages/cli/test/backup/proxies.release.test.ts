@@ -9,7 +9,7 @@ import { createAuthority, issueCertificate } from '@kvorum/security';
 import { MockCredentials, ROLE_ARN } from '@kvorum/test-support/cli/mock-credentials';
 import { MockProxy } from '@kvorum/test-support/cli/mock-proxy';
 import { MockS3, refuse } from '@kvorum/test-support/cli/mock-s3';
-import { Bucket } from '../../src/backup/s3/bucket.ts';
+import { S3Place } from '../../src/backup/s3/s3-place.ts';
 
 const KEYS = { AWS_ACCESS_KEY_ID: 'static', AWS_SECRET_ACCESS_KEY: 'secret-key' };
 const authority = await createAuthority();
@@ -32,7 +32,7 @@ async function setUp(scheme = 'http') {
     HTTPS_PROXY: proxyUrl,
   };
   const open = (variables, timeoutMs = 60_000) =>
-    Bucket.open(
+    S3Place.open(
       's3://bucket/path',
       aws.useInProcess({ ...env, ...variables }),
       { signal: stop.signal, timeoutMs },

@@ -1,13 +1,26 @@
 /** The URL of a bucket and the proxy for it. Nothing here opens a connection. */
+import { ListObjectsV2Command } from '@aws-sdk/client-s3';
 import { expect, test } from 'vitest';
+import { serverOf } from '../../src/backup/s3/http.ts';
 import { proxyFor } from '../../src/backup/s3/proxy-rules.ts';
+import { sdkClientOf } from '../../src/backup/s3/sdk-config.ts';
 import { readS3Settings } from '../../src/backup/s3/settings.ts';
 
 const FIPS = { AWS_USE_FIPS_ENDPOINT: 'true' };
 const DUAL_STACK = { AWS_USE_DUALSTACK_ENDPOINT: 'TRUE' };
 const ENDPOINT = { AWS_ENDPOINT_URL: 'http://store.test:9000/' };
 
-const urlOf = (bucket, env) => readS3Settings(`s3://${bucket}/path`, env).bucketUrl;
+/** Returns the URL of a listing. The handler replaces the SDK's transport, and sends nothing. */
+async function urlOf(Bucket, env) {
+  let url;
+  const handle = async (request) => {
+    url = serverOf(request).origin + request.path.replace(/\/$/, '');
+    return { response: { statusCode: 200, headers: {} } };
+  };
+  const config = { credentials: { accessKeyId: 'id', secretAccessKey: 'secret' }, requestHandler: { handle } };
+  await sdkClientOf(readS3Settings(`s3://${Bucket}/path`, env), config).send(new ListObjectsV2Command({ Bucket }));
+  return url;
+}
 
 test.each([
   ['eu-north-1', 'amazonaws.com'],
@@ -18,8 +31,8 @@ test.each([
   ['eu-isoe-west-1', 'cloud.adc-e.uk'],
   ['us-isof-south-1', 'csp.hci.ic.gov'],
   ['eusc-de-east-1', 'amazonaws.eu'],
-])('a bucket in %s is under %s', (AWS_REGION, domain) => {
-  expect(urlOf('data', { AWS_REGION })).toBe(`https://data.s3.${AWS_REGION}.${domain}`);
+])('a bucket in %s is under %s', async (AWS_REGION, domain) => {
+  expect(await urlOf('data', { AWS_REGION })).toBe(`https://data.s3.${AWS_REGION}.${domain}`);
 });
 
 test.each([
@@ -30,18 +43,21 @@ test.each([
   ['Old_Data', {}, 'https://s3.us-east-1.amazonaws.com/Old_Data'],
   ['data-', {}, 'https://s3.us-east-1.amazonaws.com/data-'],
   ['data', { ...ENDPOINT, ...FIPS, ...DUAL_STACK }, 'http://store.test:9000/data'],
+  ['data', { ...ENDPOINT, AWS_REGION: 'My_site' }, 'http://store.test:9000/data'],
+  ['data', { AWS_ENDPOINT_URL: 'HTTP://[2001:db8::1]:9000' }, 'http://[2001:db8::1]:9000/data'],
+  ['data', { AWS_ENDPOINT_URL: 'https://own.test:443/s3/' }, 'https://own.test/s3/data'],
   ['data', { ...ENDPOINT, AWS_ENDPOINT_URL_S3: 'https://own.test/s3' }, 'https://own.test/s3/data'],
   ['data', { ...ENDPOINT, AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'true' }, 'https://data.s3.us-east-1.amazonaws.com'],
-])('the bucket %s with %j is at %s', (bucket, env, url) => {
-  expect(urlOf(bucket, env)).toBe(url);
+])('the bucket %s with %j is at %s', async (bucket, env, url) => {
+  expect(await urlOf(bucket, env)).toBe(url);
 });
 
 test.each([
   ['data--use1-az4--x-s3', {}, 'use a general purpose bucket'],
   ['data', { ...FIPS, AWS_REGION: 'cn-north-1' }, 'no FIPS endpoints in China'],
   ['data', { AWS_USE_FIPS_ENDPOINT: 'yes' }, 'AWS_USE_FIPS_ENDPOINT must be true or false'],
-])('the bucket %s with %j is refused', (bucket, env, message) => {
-  expect(() => urlOf(bucket, env)).toThrow(message);
+])('the bucket %s with %j is refused', async (bucket, env, message) => {
+  await expect(urlOf(bucket, env)).rejects.toThrow(message);
 });
 
 const proxyOf = (url, env) => proxyFor(new URL(url), env)?.href;

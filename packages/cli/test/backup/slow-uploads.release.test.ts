@@ -8,12 +8,12 @@ import { expect, test } from 'vitest';
 import { createAuthority, issueCertificate } from '@kvorum/security';
 import { MockS3 } from '@kvorum/test-support/cli/mock-s3';
 import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
-import { Bucket } from '../../src/backup/s3/bucket.ts';
+import { S3Place } from '../../src/backup/s3/s3-place.ts';
 
 const MEBIBYTE = 2 ** 20;
 
 function write(s3: MockS3, name: string, length: number, timeoutMs: number): Promise<void> {
-  const bucket = new Bucket('s3://bucket/path', s3.env, { signal: new AbortController().signal, timeoutMs });
+  const bucket = new S3Place('s3://bucket/path', s3.env, { signal: new AbortController().signal, timeoutMs });
   return bucket.write(name, Readable.from([Buffer.alloc(length)]));
 }
 

@@ -10,24 +10,29 @@ import { fromHttp } from '@aws-sdk/credential-provider-http';
 import { fromIni } from '@aws-sdk/credential-provider-ini';
 import { fromTokenFile } from '@aws-sdk/credential-provider-web-identity';
 import { getDefaultRoleAssumer, getDefaultRoleAssumerWithWebIdentity } from '@aws-sdk/nested-clients/sts';
+import type { HttpRequest } from '@smithy/core/protocols';
 import { fromInstanceMetadata } from '@smithy/credential-provider-imds';
-import { NodeHttpHandler } from '@smithy/node-http-handler';
 import { KvorumError } from '@kvorum/common';
 import type { Environment } from '../../text/style.ts';
+import type { Agents } from './agents.ts';
 import { withoutGlobalProxy } from './agents.ts';
-import type { Credentials, FetchOptions } from './credentials.ts';
-import { chooseEndpoint } from './endpoint.ts';
+import { exchange } from './http.ts';
 import { profileFilesOf, readProfileChain } from './profile.ts';
+import { logger, SDK_CONFIG } from './sdk-config.ts';
+import { chooseEndpoints } from './settings.ts';
 import { textOf } from './variables.ts';
 
+export type Credentials = Awaited<ReturnType<RoleAssumer>>;
 type RoleAssumer = ReturnType<typeof getDefaultRoleAssumer>;
 
-// The notice about future versions of the SDK does not concern Kvorum's users, and has no other switch.
-process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
+export interface SourceOptions {
+  readonly region: string;
+  readonly timeoutMs: number;
+  readonly allowsInstanceRole: boolean;
+  readonly agents: Agents;
+}
 
-const ignore = (): void => undefined;
-/** Without a logger, the SDK prints its warnings to the console. */
-const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
+type FetchOptions = SourceOptions & { readonly signal: AbortSignal };
 
 export async function fetchFromProfile(env: Environment, options: FetchOptions): Promise<Credentials> {
   const chain = await readProfileChain(env);
@@ -116,18 +121,11 @@ async function containerConfigOf(env: Environment, options: FetchOptions) {
   };
 }
 
-function clientConfigOf({ timeoutMs, agents, signal }: FetchOptions) {
-  // The agent depends on the URL, which the SDK computes.
-  const handle: NodeHttpHandler['handle'] = (request, handlerOptions) => {
-    const { protocol, hostname, port = '' } = request;
-    const agent = agents.agentFor(new URL(`${protocol}//${hostname}:${port}`), timeoutMs, signal);
-    const config = { requestTimeout: timeoutMs, throwOnRequestTimeout: true, httpAgent: agent, httpsAgent: agent };
-    return new NodeHttpHandler(config).handle(request, handlerOptions);
-  };
-  return { defaultsMode: 'standard', maxAttempts: 1, requestHandler: { handle }, logger } as const;
+function clientConfigOf({ timeoutMs: silenceMs, agents, signal }: FetchOptions) {
+  const handle = async (request: HttpRequest) => ({ response: await exchange(request, { agents, silenceMs, signal }) });
+  return { ...SDK_CONFIG, requestHandler: { handle } };
 }
 
 function stsConfigOf(env: Environment, options: FetchOptions) {
-  const { endpoint, ...variants } = chooseEndpoint('STS', env);
-  return { ...clientConfigOf(options), region: options.region, ...variants, ...(endpoint && { endpoint }) };
+  return { ...clientConfigOf(options), region: options.region, ...chooseEndpoints('STS', env) };
 }

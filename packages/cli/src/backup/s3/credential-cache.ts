@@ -7,8 +7,9 @@
 import { addAbortListener } from 'node:events';
 import { KvorumError, showDuration } from '@kvorum/common';
 import { runAbortable } from './abortable.ts';
+import type { Credentials } from './aws-providers.ts';
 import { credentialError } from './credential-error.ts';
-import type { Credentials, CredentialSource } from './credentials.ts';
+import type { CredentialSource } from './credential-source.ts';
 
 /** AWS has the next credentials ready this long before the end. */
 const RENEWAL_MS = 300_000;

@@ -4,17 +4,25 @@
  */
 import { KvorumError } from '@kvorum/common';
 import type { Environment } from '../../text/style.ts';
-import type { Credentials, CredentialSource, SourceOptions } from './credentials.ts';
+import type { Credentials, SourceOptions } from './aws-providers.ts';
+import { fetchFromContainer, fetchFromInstanceRole, fetchFromProfile, fetchFromWebIdentity } from './aws-providers.ts';
 import { textOf, variable } from './variables.ts';
 
 /** Each provider is chosen by its variable. */
 const PROVIDERS = [
-  ['AWS_PROFILE', 'fetchFromProfile'],
-  ['AWS_WEB_IDENTITY_TOKEN_FILE', 'fetchFromWebIdentity'],
-  ['AWS_CONTAINER_CREDENTIALS_RELATIVE_URI', 'fetchFromContainer'],
-  ['AWS_CONTAINER_CREDENTIALS_FULL_URI', 'fetchFromContainer'],
+  ['AWS_PROFILE', fetchFromProfile],
+  ['AWS_WEB_IDENTITY_TOKEN_FILE', fetchFromWebIdentity],
+  ['AWS_CONTAINER_CREDENTIALS_RELATIVE_URI', fetchFromContainer],
+  ['AWS_CONTAINER_CREDENTIALS_FULL_URI', fetchFromContainer],
 ] as const;
-const INSTANCE_ROLE = ['--instance-role', 'fetchFromInstanceRole'] as const;
+const INSTANCE_ROLE = ['--instance-role', fetchFromInstanceRole] as const;
+
+export interface CredentialSource {
+  /** Names the credentials in messages, in the plural. */
+  readonly name: string;
+  /** Asks the source anew. The signal ends a wait for a proxy. The message of an error may hold a secret. */
+  fetch(signal: AbortSignal): Promise<Credentials>;
+}
 
 export function chooseCredentialSource(env: Environment, options: SourceOptions): CredentialSource {
   const keys = staticKeysOf(env);
@@ -30,16 +38,7 @@ export function chooseCredentialSource(env: Environment, options: SourceOptions)
     );
   }
   const [origin, provider] = chosen;
-  return {
-    name: `the credentials of ${origin}`,
-    fetch: async (signal) => (await import('./aws-providers.ts'))[provider](env, { ...options, signal }),
-  };
-}
-
-/** A profile that supplies the credentials also says where they are valid. Beside static keys, it is ignored. */
-export async function withProfileSettings(env: Environment): Promise<Environment> {
-  if (!textOf(env, 'AWS_PROFILE') || staticKeysOf(env) !== undefined) return env;
-  return (await import('./profile.ts')).addProfileSettings(env);
+  return { name: `the credentials of ${origin}`, fetch: (signal) => provider(env, { ...options, signal }) };
 }
 
 function staticKeysOf(env: Environment): Credentials | undefined {

@@ -1,28 +1,48 @@
-/** One HTTP exchange, which fails if the server falls silent. It follows no redirect. */
-import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, RequestOptions } from 'node:http';
+/**
+ * Sends the requests of AWS's SDK. An exchange fails if the server falls silent, and follows no redirect. The SDK's own
+ * handler would take a slow link or a slow consumer for silence.
+ */
+import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import http from 'node:http';
 import https from 'node:https';
+import { Readable } from 'node:stream';
+import type { HttpRequest } from '@smithy/core/protocols';
+import { buildQueryString } from '@smithy/core/protocols';
 import { showDuration } from '@kvorum/common';
+import type { Agents } from './agents.ts';
 
 const TEXT_BYTES_MAX = 8 * 1024 * 1024;
 const PIECE_BYTES = 64 * 1024;
 
-export interface Reply {
-  readonly status: number;
-  readonly headers: IncomingHttpHeaders;
-  /** The caller must begin to read it, which releases the connection in the end. */
-  readonly body: AsyncIterable<Buffer>;
+export interface ExchangeOptions {
+  readonly agents: Agents;
+  readonly silenceMs: number;
+  readonly signal: AbortSignal;
+  /** Is told how much of the body has been sent. */
+  readonly onProgress?: ((bytes: number) => void) | undefined;
 }
 
-export function exchange(
-  url: URL,
-  options: RequestOptions,
-  body: Uint8Array | undefined,
-  silenceMs: number,
-  onProgress?: (bytes: number) => void,
-): Promise<Reply> {
+export interface Reply {
+  readonly statusCode: number;
+  readonly headers: IncomingHttpHeaders;
+  /** The caller must begin to read it, which releases the connection in the end. */
+  readonly body: Readable;
+}
+
+export function serverOf({ protocol, hostname, port }: HttpRequest): URL {
+  return new URL(`${protocol}//${hostname}:${port ?? ''}`);
+}
+
+export function exchange(message: HttpRequest, options: ExchangeOptions): Promise<Reply> {
+  const { agents, silenceMs, signal, onProgress } = options;
+  const { method, headers } = message;
+  const url = serverOf(message);
+  const path = [message.path, buildQueryString(message.query)].filter(Boolean).join('?');
+  const body = typeof message.body === 'string' ? Buffer.from(message.body) : (message.body as Uint8Array | undefined);
+  const agent = agents.agentFor(url, silenceMs, signal);
   return new Promise((resolve, reject) => {
-    const request = (url.protocol === 'https:' ? https : http).request(url, { ...options, timeout: silenceMs });
+    const protocol = url.protocol === 'https:' ? https : http;
+    const request = protocol.request(url, { method, path, headers, agent, signal, timeout: silenceMs });
     request.on('error', reject);
     request.on('timeout', () => request.destroy(silence(silenceMs)));
     // The end of a body waits in the system's buffers, where its progress is invisible. So the wait for the reply grows
@@ -37,7 +57,8 @@ export function exchange(
       response.on('close', () => {
         if (!request.writableFinished) request.destroy();
       });
-      resolve({ status: response.statusCode ?? 0, headers: response.headers, body: bodyOf(response, silenceMs) });
+      const { statusCode = 0, headers } = response;
+      resolve({ statusCode, headers, body: Readable.from(bodyOf(response, silenceMs)) });
     });
     if (body === undefined) request.end();
     else sendInPieces(request, body, onProgress);
@@ -56,7 +77,6 @@ function sendInPieces(request: ClientRequest, body: Uint8Array, onProgress?: (by
         if (!error) sendFrom(end);
       });
   };
-  request.setHeader('content-length', body.length);
   // If the body began before the connection, HttpProxyAgent would send the header again in the middle of it.
   request.once('socket', () => sendFrom(0));
 }
@@ -64,7 +84,7 @@ function sendInPieces(request: ClientRequest, body: Uint8Array, onProgress?: (by
 export async function textOf({ body }: Reply): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
-  for await (const chunk of body) {
+  for await (const chunk of body as AsyncIterable<Buffer>) {
     bytes += chunk.length;
     if (bytes > TEXT_BYTES_MAX) throw new Error('the reply is too long');
     chunks.push(chunk);
@@ -88,5 +108,5 @@ async function* bodyOf(response: IncomingMessage, silenceMs: number): AsyncGener
 }
 
 function silence(silenceMs: number): Error {
-  return new Error(`no answer for ${showDuration(silenceMs)}`);
+  return Object.assign(new Error(`no answer for ${showDuration(silenceMs)}`), { name: 'TimeoutError' });
 }

@@ -30,8 +30,9 @@ export async function readProfileChain(env: Environment): Promise<Section[]> {
   return [...chain];
 }
 
-/** Returns the environment with the profile's region and its choice of endpoints, unless variables set them. */
-export async function addProfileSettings(env: Environment): Promise<Environment> {
+/** Adds the profile's region and its choice of endpoints, unless variables set them, whatever supplies the keys. */
+export async function withProfileSettings(env: Environment): Promise<Environment> {
+  if (!textOf(env, 'AWS_PROFILE')) return env;
   const sections = await readSections(env);
   const profile = sections[textOf(env, 'AWS_PROFILE')] ?? {};
   const { region, services = '', endpoint_url: anyEndpoint } = profile;

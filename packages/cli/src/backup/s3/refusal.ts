@@ -1,10 +1,8 @@
 /** Turns an error reply of S3 into an error with a remedy. Only the code `unavailable` is worth a retry. */
 import { KvorumError } from '@kvorum/common';
 import { MAKE_ROOM, MissingFile } from '../place.ts';
-import type { Credentials } from './credentials.ts';
+import type { Credentials } from './aws-providers.ts';
 import type { Reply } from './http.ts';
-import type { Xml } from './xml.ts';
-import { fieldOf } from './xml.ts';
 
 const QUOTED_CHARACTERS_MAX = 300;
 
@@ -12,29 +10,35 @@ const QUOTED_CHARACTERS_MAX = 300;
 export interface Attempt {
   /** The start of the message, such as "cannot read s3://BUCKET/NAME". */
   readonly what: string;
-  readonly method: string;
+  readonly verb: string;
   readonly region: string;
   readonly credentials: Credentials;
   /** The name of the credentials' source. */
   readonly source: string;
 }
 
-/** Whether the server serves a bucket only under its own host name, as those of Alibaba, Huawei and Tencent do. */
-export function needsVirtualHost(xml: Xml): boolean {
-  return ['SecondLevelDomainForbidden', 'VirtualHostDomainRequired', 'PathStyleDomainForbidden'].includes(
-    fieldOf(xml, 'Code'),
-  );
+/** The fields of an error reply, as AWS's SDK copies them to its error. */
+export interface ErrorFields {
+  readonly Code?: string;
+  readonly Region?: string;
+  readonly message?: string;
 }
 
-export function refusalOf(attempt: Attempt, { status, headers }: Reply, xml: Xml): Error {
-  const code = fieldOf(xml, 'Code');
-  let quoted = [`HTTP ${status}`, code, fieldOf(xml, 'Message').replace(/\.$/, '')].filter(Boolean).join(', ');
+/** Whether the server serves a bucket only under its own host name, as those of Alibaba, Huawei and Tencent do. */
+export function needsVirtualHost({ Code = '' }: ErrorFields): boolean {
+  return ['SecondLevelDomainForbidden', 'VirtualHostDomainRequired', 'PathStyleDomainForbidden'].includes(Code);
+}
+
+export function refusalOf(attempt: Attempt, { statusCode: status, headers }: Reply, fields: ErrorFields): Error {
+  const { Code: code = '', Region = '', message = '' } = fields;
+  // The SDK fills in "UnknownError" for a missing message.
+  let quoted = [`HTTP ${status}`, code, message.replace(/^UnknownError$|\.$/, '')].filter(Boolean).join(', ');
   // Some servers repeat the request's headers.
   const { accessKeyId, secretAccessKey, sessionToken } = attempt.credentials;
   for (const secret of [sessionToken, secretAccessKey, accessKeyId])
     if (secret) quoted = quoted.replaceAll(secret, '***');
   const text = `${attempt.what}: ${quoted.slice(0, QUOTED_CHARACTERS_MAX)}`;
-  const region = String(headers['x-amz-bucket-region'] ?? fieldOf(xml, 'Region'));
+  const region = String(headers['x-amz-bucket-region'] ?? Region);
 
   if (status === 507 || /Quota|StorageFull/.test(code))
     return new KvorumError('unavailable', `${text}; the store is full; ${MAKE_ROOM}`);
@@ -44,7 +48,7 @@ export function refusalOf(attempt: Attempt, { status, headers }: Reply, xml: Xml
       'bad-request',
       `${text}; the backup is too large for the store or a proxy before it, so raise that limit or use another place`,
     );
-  if (code === 'NoSuchUpload' && attempt.method === 'DELETE') return new MissingFile(text);
+  if (code === 'NoSuchUpload' && attempt.verb === 'delete') return new MissingFile(text);
   if (
     status < 300 ||
     status >= 500 ||

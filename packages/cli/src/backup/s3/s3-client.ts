@@ -1,24 +1,26 @@
 /**
- * Signs, sends and retries the requests to one bucket.
+ * Sends and retries the requests to one bucket. Each attempt gets its own client of AWS's SDK, which addresses, signs
+ * and parses it.
  *
- * State: the offset of the store's clock, and the bucket's URL in the style that the store accepts. Signatures use the
- * store's clock, because S3 refuses those of a wrong one.
+ * State: the offset of the store's clock, and the style of URL that the store accepts. Signatures use the store's
+ * clock, because S3 refuses those of a wrong one.
  */
-import { createHash } from 'node:crypto';
-import { AwsV4Signer } from 'aws4fetch';
+import { Readable } from 'node:stream';
+import * as sdk from '@aws-sdk/client-s3';
+import type { Command } from '@smithy/core/client';
+import type { HttpRequest } from '@smithy/core/protocols';
 import { KvorumError } from '@kvorum/common';
 import { pause } from '../pause.ts';
 import { MissingFile } from '../place.ts';
 import type { Agents } from './agents.ts';
 import { CredentialCache } from './credential-cache.ts';
-import type { CredentialSource } from './credentials.ts';
+import type { CredentialSource } from './credential-source.ts';
 import type { Reply } from './http.ts';
-import { exchange, textOf } from './http.ts';
-import type { Attempt } from './refusal.ts';
+import { exchange, serverOf, textOf } from './http.ts';
+import type { ErrorFields } from './refusal.ts';
 import { needsVirtualHost, refusalOf } from './refusal.ts';
+import { sdkClientOf } from './sdk-config.ts';
 import type { S3Settings } from './settings.ts';
-import type { Xml } from './xml.ts';
-import { elementsOf, fieldOf, parseReply } from './xml.ts';
 
 const ATTEMPTS_MAX = 4;
 /** A store may be silent for this many times --timeout, since it is farther away than the cluster. */
@@ -26,22 +28,24 @@ const SILENCE_TIMEOUTS = 3;
 const SILENCE_MS_MAX = 3_600_000;
 const FIRST_PAUSE_MS = 500;
 const SKEW_MS_MAX = 60_000;
+const NOT_S3 = 'the reply is not that of an S3 server; check AWS_ENDPOINT_URL';
 
 export interface Patience {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
 }
 
-export interface S3Request {
-  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
-  /** The file within the place. Without it, the request is about the bucket. */
+type Input = sdk.ServiceInputTypes;
+type Output = sdk.ServiceOutputTypes;
+type S3Command<I extends Input, O extends Output> = Command<I, O, sdk.S3ClientResolvedConfig, Input, Output>;
+
+interface S3Request {
+  readonly verb: 'list' | 'read' | 'write' | 'delete';
+  /** The file within the place, for messages. */
   readonly name?: string;
-  readonly query?: Readonly<Record<string, string>>;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: Uint8Array;
   /** Is told how much of the body the current attempt has sent. */
   readonly onProgress?: (bytes: number) => void;
-  /** The element that a successful reply holds. */
+  /** The element that a successful reply holds. The SDK would take any page for an empty result. */
   readonly result?: string;
   /** The request makes an object appear, so its outcome is unknown if a reply is lost. */
   readonly publishes?: boolean;
@@ -56,11 +60,12 @@ export class S3Client {
   readonly #credentials: CredentialCache;
   readonly #agents: Agents;
   #clockOffsetMs = 0;
-  #bucketUrl: string;
+  #needsVirtualHost = false;
+  /** Names the server of the latest request, and any proxy. */
+  #route = '';
 
   constructor(settings: S3Settings, source: CredentialSource, agents: Agents, patience: Patience) {
     this.#settings = settings;
-    this.#bucketUrl = settings.bucketUrl;
     this.#agents = agents;
     this.#patience = patience;
     this.#silenceMs = Math.min(SILENCE_TIMEOUTS * patience.timeoutMs, SILENCE_MS_MAX);
@@ -71,12 +76,17 @@ export class S3Client {
     return Date.now() + this.#clockOffsetMs;
   }
 
-  async call(request: S3Request): Promise<{ xml: Xml; etag: string }> {
+  /** The fields of a command's input that name a file of the place. */
+  objectOf(name: string): { Bucket: string; Key: string } {
+    return { Bucket: this.#settings.bucket, Key: this.#settings.prefix + name };
+  }
+
+  async call<I extends Input, O extends Output>(command: S3Command<I, O>, request: S3Request): Promise<O> {
     let isReplyLost = false;
     try {
       for (let attempt = 1; ; attempt += 1) {
         try {
-          return await this.#callOnce(request);
+          return await this.#send(command, request);
         } catch (error) {
           isReplyLost ||= !isRefusal(error) && (error as NodeJS.ErrnoException).syscall !== 'connect';
           await this.#backOff(request, attempt, error);
@@ -92,14 +102,15 @@ export class S3Client {
   async *download(name: string): AsyncGenerator<Uint8Array, void, undefined> {
     let offset = 0;
     let etag: string | undefined;
+    const request = { verb: 'read', name } as const;
     for (let attempt = 1; ; attempt += 1) {
-      const headers = offset === 0 ? {} : { range: `bytes=${offset}-`, 'if-match': etag ?? '*' };
-      const request: S3Request = { method: 'GET', name, headers };
+      const rest = offset === 0 ? {} : { Range: `bytes=${offset}-`, IfMatch: etag };
+      const command = new sdk.GetObjectCommand({ ...this.objectOf(name), ...rest });
       try {
-        const { reply } = await this.#send(request);
-        etag = reply.headers.etag;
-        const ignoresRange = offset > 0 && reply.status !== 206;
-        for await (const chunk of reply.body) {
+        const { Body, ETag, $metadata } = await this.#send(command, request);
+        etag = ETag;
+        const ignoresRange = offset > 0 && $metadata.httpStatusCode !== 206;
+        for await (const chunk of Body as AsyncIterable<Buffer>) {
           if (ignoresRange) throw new Error('the download broke off, and the server cannot resume it');
           offset += chunk.length;
           attempt = 1;
@@ -112,60 +123,66 @@ export class S3Client {
     }
   }
 
-  async #callOnce(request: S3Request): Promise<{ xml: Xml; etag: string }> {
-    const { reply, attempt } = await this.#send(request);
-    const xml = parseReply(await textOf(reply));
-    // The completion of an upload can fail after its status 200 was sent.
-    if (elementsOf(xml, 'Error').length > 0) throw refusalOf(attempt, reply, xml);
-    if (request.result !== undefined && elementsOf(xml, request.result).length === 0)
-      throw new Error('the reply is not that of an S3 server; check AWS_ENDPOINT_URL');
-    return { xml, etag: reply.headers.etag ?? '' };
+  /** Sends again after correcting the style of the URL, the clock or the credentials. */
+  async #send<I extends Input, O extends Output>(
+    command: S3Command<I, O>,
+    request: S3Request,
+    maySendAgain = true,
+  ): Promise<O> {
+    const { verb, signal = this.#patience.signal } = request;
+    const { region } = this.#settings;
+    const credentials = await this.#credentials.get(signal);
+    const systemClockOffset = this.#clockOffsetMs;
+    const isVirtualHost = this.#needsVirtualHost;
+    let reply: Reply | undefined;
+    const handle = async (message: HttpRequest) => {
+      reply = await this.#exchange(request, message, signal);
+      return { response: { ...reply } };
+    };
+    const config = {
+      credentials,
+      systemClockOffset,
+      requestHandler: { handle },
+      ...(isVirtualHost && { forcePathStyle: false }),
+    };
+    try {
+      return await sdkClientOf(this.#settings, config).send(command);
+    } catch (error) {
+      if (reply === undefined) throw error;
+      const isServiceError = error instanceof sdk.S3ServiceException;
+      if (!isServiceError && reply.statusCode < 300) throw new Error(NOT_S3, { cause: error });
+      const fields: ErrorFields = isServiceError ? error : {};
+      if (!isVirtualHost && needsVirtualHost(fields)) {
+        this.#needsVirtualHost = true;
+        return this.#send(command, request, maySendAgain);
+      }
+      const attempt = { what: this.#failed(request), verb, region, credentials, source: this.#credentials.source.name };
+      const refusal = refusalOf(attempt, reply, fields);
+      if (!maySendAgain) throw refusal;
+      if (Math.abs(this.#clockOffsetMs - systemClockOffset) > SKEW_MS_MAX) return this.#send(command, request, false);
+      if (!(refusal instanceof KvorumError) || refusal.code !== 'forbidden') throw refusal;
+      const hasOthers = await this.#credentials.replace(credentials, signal).catch((failure: unknown) => {
+        // AccessDenied may mean a revoked session, but usually means permissions that new credentials would lack too.
+        throw fields.Code === 'AccessDenied' ? refusal : failure;
+      });
+      if (hasOthers) return this.#send(command, request, false);
+      throw refusal;
+    }
   }
 
-  /** Rejects unless the status means success. Sends again after correcting the URL, the clock or the credentials. */
-  async #send(request: S3Request, maySendAgain = true): Promise<{ reply: Reply; attempt: Attempt }> {
-    const { method, body, signal = this.#patience.signal } = request;
-    const { region, virtualHostUrl } = this.#settings;
-    const credentials = await this.#credentials.get(signal);
-    const attempt = { what: this.#failed(request), method, region, credentials, source: this.#credentials.source.name };
-    const usedOffsetMs = this.#clockOffsetMs;
-    const usedBucketUrl = this.#bucketUrl;
-    const { url, headers } = await new AwsV4Signer({
-      ...credentials,
-      service: 's3',
-      region,
-      method,
-      url: this.#urlOf(request),
-      // Buckets with Object Lock require this checksum.
-      headers: { ...request.headers, ...(body && { 'content-md5': createHash('md5').update(body).digest('base64') }) },
-      datetime: new Date(this.storeTimeMs).toISOString().replaceAll(/[-:]|\.\d+/g, ''),
-    }).sign();
-    const agent = this.#agents.agentFor(url, this.#silenceMs, signal);
-    const reply = await exchange(
-      url,
-      { method, headers: Object.fromEntries(headers), agent, signal },
-      body,
-      this.#silenceMs,
-      request.onProgress,
-    );
+  /** Reads any reply but a download whole, since the SDK would not limit its length. */
+  async #exchange({ verb, result, onProgress }: S3Request, message: HttpRequest, signal: AbortSignal): Promise<Reply> {
+    this.#route = this.#agents.describeRoute(serverOf(message));
+    const reply = await exchange(message, { agents: this.#agents, silenceMs: this.#silenceMs, signal, onProgress });
     const storeTimeMs = Date.parse(reply.headers.date ?? '');
     if (!Number.isNaN(storeTimeMs)) this.#clockOffsetMs = storeTimeMs - Date.now();
-    if (reply.status < 300) return { reply, attempt };
-    const xml = parseReply(await textOf(reply));
-    if (needsVirtualHost(xml) && virtualHostUrl !== undefined && virtualHostUrl !== usedBucketUrl) {
-      this.#bucketUrl = virtualHostUrl;
-      return this.#send(request, maySendAgain);
-    }
-    const refusal = refusalOf(attempt, reply, xml);
-    if (!maySendAgain) throw refusal;
-    if (Math.abs(this.#clockOffsetMs - usedOffsetMs) > SKEW_MS_MAX) return this.#send(request, false);
-    if (!(refusal instanceof KvorumError) || refusal.code !== 'forbidden') throw refusal;
-    const hasOthers = await this.#credentials.replace(credentials, signal).catch((error: unknown) => {
-      // AccessDenied may mean a revoked session, but usually means permissions that new credentials would lack too.
-      throw fieldOf(xml, 'Code') === 'AccessDenied' ? refusal : error;
-    });
-    if (hasOthers) return this.#send(request, false);
-    throw refusal;
+    const isSuccess = reply.statusCode < 300;
+    // The SDK would fail a download for any header that it cannot parse.
+    if (isSuccess && verb === 'read') return { ...reply, headers: { etag: reply.headers.etag ?? '*' } };
+    // The completion of an upload can fail after its status 200 was sent. The SDK sees that only if no space follows.
+    const text = (await textOf(reply)).trim();
+    if (isSuccess && result !== undefined && !new RegExp(`<(?:${result}|Error)\\b`).test(text)) throw new Error(NOT_S3);
+    return { ...reply, body: Readable.from([Buffer.from(text)]) };
   }
 
   /** Waits for the next attempt, or throws if there is to be none. */
@@ -180,31 +197,20 @@ export class S3Client {
   }
 
   #unreachable(request: S3Request, { code = '', message }: NodeJS.ErrnoException): KvorumError {
-    const route = this.#agents.describeRoute(new URL(this.#bucketUrl));
     const remedy = /SELF_SIGNED|UNABLE_TO/.test(code)
       ? '; name a private CA in AWS_CA_BUNDLE or NODE_EXTRA_CA_CERTS'
       : '';
-    return new KvorumError('unavailable', `${this.#failed(request)} at ${route}: ${message.trim() || code}${remedy}`);
+    return new KvorumError(
+      'unavailable',
+      `${this.#failed(request)} at ${this.#route}: ${message.trim() || code}${remedy}`,
+    );
   }
 
-  #failed({ method, name }: S3Request): string {
-    const verb = { GET: name === undefined ? 'list' : 'read', PUT: 'write', POST: 'write', DELETE: 'delete' }[method];
-    return `cannot ${verb} ${this.#settings.location}${name ?? ''}`;
-  }
-
-  #urlOf({ name, query = {} }: S3Request): string {
-    const { prefix } = this.#settings;
-    const path = name === undefined ? '' : `/${prefix}${name}`.split('/').map(encode).join('/');
-    const search = Object.entries(query).map(([key, value]) => `${key}=${encode(value)}`);
-    return `${this.#bucketUrl}${path}${search.length > 0 ? '?' : ''}${search.join('&')}`;
+  #failed({ verb, name = '' }: S3Request): string {
+    return `cannot ${verb} ${this.#settings.location}${name}`;
   }
 }
 
 function isRefusal(error: unknown): error is KvorumError | MissingFile {
   return error instanceof KvorumError || error instanceof MissingFile;
-}
-
-/** Encodes as the signature does, so that the server signs the same text. */
-function encode(text: string): string {
-  return encodeURIComponent(text).replaceAll(/[!'()*]/g, (mark) => `%${mark.charCodeAt(0).toString(16).toUpperCase()}`);
 }

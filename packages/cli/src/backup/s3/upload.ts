@@ -1,9 +1,13 @@
-/** Uploads a stream of unknown length through two reused buffers. An upload that fails is aborted. */
+/**
+ * Uploads a stream of unknown length through two reused buffers. An upload that fails is aborted. The SDK's uploader
+ * would copy each part into a new buffer, which takes half as much memory again.
+ */
+import crypto from 'node:crypto';
+import * as sdk from '@aws-sdk/client-s3';
 import { KvorumError } from '@kvorum/common';
 import { ByteReader } from '../byte-reader.ts';
 import { ReadAhead } from './read-ahead.ts';
 import type { S3Client } from './s3-client.ts';
-import { escapeXml, fieldOf } from './xml.ts';
 
 /** Cloudflare R2 requires that all parts but the last have the same size. */
 const PART_BYTES = 24 * 1024 * 1024;
@@ -17,8 +21,9 @@ export async function upload(client: S3Client, name: string, chunks: AsyncIterab
   const reader = new ByteReader(readAhead.pace(chunks));
   try {
     const first = await reader.fill(Buffer.allocUnsafe(PART_BYTES));
-    if (await reader.isAtEnd()) await client.call({ method: 'PUT', name, body: first, publishes: true });
-    else await uploadInParts(client, name, first, reader, readAhead);
+    if (!(await reader.isAtEnd())) return await uploadInParts(client, name, first, reader, readAhead);
+    const put = new sdk.PutObjectCommand({ ...client.objectOf(name), ...withChecksum(first) });
+    await client.call(put, { verb: 'write', name, publishes: true });
   } finally {
     await reader.close();
   }
@@ -31,19 +36,21 @@ async function uploadInParts(
   reader: ByteReader,
   readAhead: ReadAhead,
 ): Promise<void> {
-  const { xml } = await client.call({ method: 'POST', name, query: { uploads: '' }, result: 'UploadId' });
-  const query = { uploadId: fieldOf(xml, 'UploadId') };
-  const parts: Promise<string>[] = [];
+  const object = client.objectOf(name);
+  const create = new sdk.CreateMultipartUploadCommand({ ...object, ...(!hasMd5() && { ChecksumAlgorithm: 'SHA256' }) });
+  const { UploadId } = await client.call(create, { verb: 'write', name, result: 'UploadId' });
+  const parts: Promise<sdk.CompletedPart>[] = [];
   const buffers: Buffer[] = [];
   const send = (body: Buffer): void => {
-    const partNumber = String(parts.length + 1);
+    const PartNumber = parts.length + 1;
     const start = parts.length * PART_BYTES;
     const onProgress = (bytes: number): void => readAhead.advanceTo(start + bytes);
+    const input = { ...object, UploadId, PartNumber, ...withChecksum(body) };
     const part = client
-      .call({ method: 'PUT', name, query: { partNumber, ...query }, body, onProgress })
+      .call(new sdk.UploadPartCommand(input), { verb: 'write', name, onProgress })
       // The reader must not wait for a part that has failed.
       .finally(() => onProgress(body.length))
-      .then(({ etag }) => `<Part><PartNumber>${partNumber}</PartNumber><ETag>${escapeXml(etag)}</ETag></Part>`);
+      .then(({ ETag }) => ({ PartNumber, ETag, ChecksumSHA256: input.ChecksumSHA256 }));
     // A failure surfaces when the part's buffer is needed again, or at the end.
     part.catch(() => undefined);
     buffers[parts.length % BUFFERS] = body;
@@ -56,26 +63,33 @@ async function uploadInParts(
       await parts.at(-BUFFERS);
       send(await reader.fill(buffers[parts.length % BUFFERS] ?? Buffer.allocUnsafe(PART_BYTES)));
     }
-    const body = Buffer.from(
-      `<CompleteMultipartUpload>${(await Promise.all(parts)).join('')}</CompleteMultipartUpload>`,
-    );
-    const headers = { 'content-type': 'application/xml' };
-    await client.call({
-      method: 'POST',
-      name,
-      query,
-      headers,
-      body,
-      result: 'CompleteMultipartUploadResult',
-      publishes: true,
-    });
+    const MultipartUpload = { Parts: await Promise.all(parts) };
+    const complete = new sdk.CompleteMultipartUploadCommand({ ...object, UploadId, MultipartUpload });
+    await client.call(complete, { verb: 'write', name, result: 'CompleteMultipartUploadResult', publishes: true });
   } catch (error) {
     // A part that arrived after the abort could stay in the store.
     await Promise.allSettled(parts);
     // The abort is sent after Ctrl-C too. If it fails, a later backup discards the upload.
     const signal = AbortSignal.timeout(ABORT_TIMEOUT_MS);
-    await client.call({ method: 'DELETE', name, query, signal }).catch(() => undefined);
+    const abort = new sdk.AbortMultipartUploadCommand({ ...object, UploadId });
+    await client.call(abort, { verb: 'delete', name, signal }).catch(() => undefined);
     throw error;
+  }
+}
+
+/** Buckets with Object Lock require a checksum. Only MD5 is known to all stores. */
+function withChecksum(Body: Buffer): { Body: Buffer; ContentMD5?: string; ChecksumSHA256?: string } {
+  const digest = (algorithm: string): string => crypto.createHash(algorithm).update(Body).digest('base64');
+  return hasMd5() ? { Body, ContentMD5: digest('md5') } : { Body, ChecksumSHA256: digest('sha256') };
+}
+
+/** OpenSSL has no MD5 in FIPS mode. */
+function hasMd5(): boolean {
+  try {
+    crypto.createHash('md5');
+    return true;
+  } catch {
+    return false;
   }
 }
 
