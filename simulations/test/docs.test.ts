@@ -101,7 +101,7 @@ describe('protocol rules', () => {
   });
 
   it('every Raft and Multi-Paxos rule that a test cites is documented', () => {
-    const stated = ['raft/raft.ts', 'multi-paxos/multi-paxos.ts'].flatMap((file) =>
+    const stated = ['lab/raft/raft.ts', 'lab/multi-paxos/multi-paxos.ts'].flatMap((file) =>
       captures(`packages/consensus/src/${file}`, /^ \* - ([RM]\d+)\. /gm),
     );
     const ids = [...cited(/\brules? ([RM]\d+)\b/g)];

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { InvariantViolation, withStrictMode } from '@kvorum/common/internal';
 import { Log } from '../src/log.ts';
-import { RaftState } from '../src/raft/raft-state.ts';
+import { RaftState } from '../src/lab/raft/raft-state.ts';
 import { ZERO_BALLOT } from '../src/sequence-paxos/ballot.ts';
 import { ReplicaState } from '../src/sequence-paxos/replica-state.ts';
-import { LogTerms } from '../src/term-log/terms.ts';
+import { LogTerms } from '../src/lab/term-log/terms.ts';
 
 function expectOnlyInStrictMode(fault, invariant) {
   expect(fault).toThrow(new InvariantViolation(invariant));

@@ -2,7 +2,7 @@
  * Formats the messages of a term-based log as text. In "append t2 3@1:[c@2 d@2] decided 2", the entries follow an entry
  * of term 1.
  */
-import type { TermLogMessage } from '../src/term-log/messages.ts';
+import type { TermLogMessage } from '../src/lab/term-log/messages.ts';
 import { entryText } from './transcript.ts';
 
 export function termLogText(message: TermLogMessage): string {

@@ -2,9 +2,9 @@
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../src/entry.ts';
 import type { ReplicatedLog } from '../src/replicated-log.ts';
-import type { TermRun } from '../src/term-log/terms.ts';
-import { LogTerms } from '../src/term-log/terms.ts';
-import type { TermHardState, TermLogTypes } from '../src/term-log/types.ts';
+import type { TermRun } from '../src/lab/term-log/terms.ts';
+import { LogTerms } from '../src/lab/term-log/terms.ts';
+import type { TermHardState, TermLogTypes } from '../src/lab/term-log/types.ts';
 import { entryText } from './transcript.ts';
 
 type View = Pick<

@@ -1,10 +1,10 @@
 /** One member of three whose peers the test plays: messages in, lines out. */
 import type { NodeId } from '@kvorum/common';
 import { defaultProtocolLimits } from '../../src/protocol-limits.ts';
-import type { MultiPaxosMessage } from '../../src/multi-paxos/messages.ts';
-import { MultiPaxos } from '../../src/multi-paxos/multi-paxos.ts';
-import type { MultiPaxosEffects, MultiPaxosInput } from '../../src/multi-paxos/types.ts';
-import type { TermRun } from '../../src/term-log/terms.ts';
+import type { MultiPaxosMessage } from '../../src/lab/multi-paxos/messages.ts';
+import { MultiPaxos } from '../../src/lab/multi-paxos/multi-paxos.ts';
+import type { MultiPaxosEffects, MultiPaxosInput } from '../../src/lab/multi-paxos/types.ts';
+import type { TermRun } from '../../src/lab/term-log/terms.ts';
 import { command } from '../log-cluster.ts';
 import { entryText } from '../transcript.ts';
 import { multiPaxosText } from './multi-paxos-text.ts';

@@ -3,9 +3,9 @@
  * and an entry's ballot and position tell all that is before it.
  */
 import type { NodeId } from '@kvorum/common';
-import { multiPaxosCodec } from '../../src/multi-paxos/codec.ts';
-import type { MultiPaxosTypes } from '../../src/multi-paxos/types.ts';
-import { MultiPaxos } from '../../src/multi-paxos/multi-paxos.ts';
+import { multiPaxosCodec } from '../../src/lab/multi-paxos/codec.ts';
+import type { MultiPaxosTypes } from '../../src/lab/multi-paxos/types.ts';
+import { MultiPaxos } from '../../src/lab/multi-paxos/multi-paxos.ts';
 import type { ClusterOptions, Subject } from '../log-cluster.ts';
 import { LogCluster } from '../log-cluster.ts';
 import { TermLogs } from '../term-logs.ts';

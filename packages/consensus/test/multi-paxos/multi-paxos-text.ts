@@ -2,7 +2,7 @@
  * Messages of Multi-Paxos as lines for people: "promise t5 2:[c d] of 4, accepted 0@3 3@1" for entries accepted in
  * ballots 3 and 1.
  */
-import type { MultiPaxosMessage } from '../../src/multi-paxos/messages.ts';
+import type { MultiPaxosMessage } from '../../src/lab/multi-paxos/messages.ts';
 import { termLogText } from '../term-log-text.ts';
 import { entryText } from '../transcript.ts';
 

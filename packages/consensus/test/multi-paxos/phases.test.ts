@@ -1,7 +1,7 @@
 /** Ballots and both phases: Lamport (2001), sections 2 and 3; van Renesse and Altinbuken (2015), section 2. */
 import { describe, expect, it } from 'vitest';
-import type { PhaseOneMessageOf } from '../../src/multi-paxos/messages.ts';
-import type { TermMessageOf } from '../../src/term-log/messages.ts';
+import type { PhaseOneMessageOf } from '../../src/lab/multi-paxos/messages.ts';
+import type { TermMessageOf } from '../../src/lab/term-log/messages.ts';
 import { command } from '../log-cluster.ts';
 import { LoneMultiPaxos, logOf, runsOf } from './lone-multi-paxos.ts';
 import { MultiPaxosCluster } from './multi-paxos-cluster.ts';

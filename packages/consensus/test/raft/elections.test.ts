@@ -3,7 +3,7 @@
  * sections 6.2, 9.6.
  */
 import { describe, expect, it } from 'vitest';
-import type { RaftHeartbeat } from '../../src/raft/types.ts';
+import type { RaftHeartbeat } from '../../src/lab/raft/types.ts';
 import { LoneRaft } from './lone-raft.ts';
 import { RaftCluster } from './raft-cluster.ts';
 

@@ -1,10 +1,10 @@
 /** One member of three whose peers the test plays: messages in, lines out. */
 import type { NodeId } from '@kvorum/common';
-import type { RaftMessage } from '../../src/raft/messages.ts';
-import { Raft } from '../../src/raft/raft.ts';
-import type { TermRun } from '../../src/term-log/terms.ts';
-import { LogTerms } from '../../src/term-log/terms.ts';
-import type { RaftEffects, RaftHeartbeat, RaftInput, RaftReceipt } from '../../src/raft/types.ts';
+import type { RaftMessage } from '../../src/lab/raft/messages.ts';
+import { Raft } from '../../src/lab/raft/raft.ts';
+import type { TermRun } from '../../src/lab/term-log/terms.ts';
+import { LogTerms } from '../../src/lab/term-log/terms.ts';
+import type { RaftEffects, RaftHeartbeat, RaftInput, RaftReceipt } from '../../src/lab/raft/types.ts';
 import { defaultProtocolLimits } from '../../src/protocol-limits.ts';
 import { command } from '../log-cluster.ts';
 import { entryText } from '../transcript.ts';

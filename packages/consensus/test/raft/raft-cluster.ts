@@ -3,10 +3,10 @@
  * in a term, log matching, leader completeness. State machine safety is what every cluster checks.
  */
 import type { NodeId } from '@kvorum/common';
-import { raftCodec } from '../../src/raft/codec.ts';
-import type { RaftOptions } from '../../src/raft/raft.ts';
-import { Raft } from '../../src/raft/raft.ts';
-import type { RaftTypes } from '../../src/raft/types.ts';
+import { raftCodec } from '../../src/lab/raft/codec.ts';
+import type { RaftOptions } from '../../src/lab/raft/raft.ts';
+import { Raft } from '../../src/lab/raft/raft.ts';
+import type { RaftTypes } from '../../src/lab/raft/types.ts';
 import type { ClusterOptions } from '../log-cluster.ts';
 import { command, LogCluster } from '../log-cluster.ts';
 import { TermLogs } from '../term-logs.ts';

@@ -1,6 +1,6 @@
 /** Random schedules of Raft. */
 import type { NodeId } from '@kvorum/common';
-import type { RaftEffects, RaftInput } from '../../src/raft/types.ts';
+import type { RaftEffects, RaftInput } from '../../src/lab/raft/types.ts';
 import { runOn, scheduleOptions, transferOptions } from '../schedule.ts';
 import { RaftCluster } from './raft-cluster.ts';
 

@@ -1,5 +1,5 @@
 /** Messages of Raft as lines for people. */
-import type { RaftMessage } from '../../src/raft/messages.ts';
+import type { RaftMessage } from '../../src/lab/raft/messages.ts';
 import { termLogText } from '../term-log-text.ts';
 
 export function raftText(message: RaftMessage): string {

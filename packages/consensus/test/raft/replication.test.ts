@@ -3,7 +3,7 @@
  * section 6.4.
  */
 import { describe, expect, it } from 'vitest';
-import type { RaftMessageOf } from '../../src/raft/messages.ts';
+import type { RaftMessageOf } from '../../src/lab/raft/messages.ts';
 import { command, stopSign } from '../log-cluster.ts';
 import { LoneRaft } from './lone-raft.ts';
 import { RaftCluster } from './raft-cluster.ts';

@@ -59,6 +59,7 @@ const LAYERS = {
     'commands',
     'key-value-machine.ts',
   ],
+  'consensus/src': ['sequence-paxos', 'reconfiguration', 'lab'],
   'cli/src': [
     'text',
     'process',
