@@ -87,8 +87,8 @@ export class Features {
   onApplied(group: GroupId): void {
     this.watches.onApplied(group);
     for (const listener of this.#host.applyListeners) listener.onApplied(group);
-    const indexes = this.#host.replicas.get(group)?.logState?.coordination?.indexes;
-    if (indexes !== undefined && indexes.bytes > 0) this.indexes.wake(group);
+    const tables = this.#host.replicas.get(group)?.logState?.coordination;
+    if (tables?.isPlain === false) this.indexes.wake(group);
   }
 
   onHeartbeatRound(): void {

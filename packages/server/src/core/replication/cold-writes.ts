@@ -5,6 +5,7 @@
  * State: a queue of held writes per session. Invariants: the writes of a session leave in the order in which they came;
  * the held writes stay within the limits on pending commands.
  */
+import type { ExecuteRequest } from '@kvorum/common';
 import type { LoggedCommand } from '../state/batch.ts';
 import { loggedBytes, loggedCount } from '../state/batch.ts';
 import type { GroupState } from '../state/group-state.ts';
@@ -21,6 +22,8 @@ interface Held {
 }
 
 export class ColdWrites {
+  /** True from the first held write until `resume` finds none left. */
+  isActive = false;
   readonly #seat: LogSeat;
   readonly #state: GroupState;
   readonly #onWarm: (ticket: number, command: LoggedCommand) => void;
@@ -40,12 +43,7 @@ export class ColdWrites {
   }
 
   /** Passes the write to `onWarm`, at once or later. Returns false if too many are held. */
-  take(ticket: number, command: LoggedCommand, isLeader: boolean): boolean {
-    const mayBeCold = isLeader && this.#seat.stateStorage.isSlow === true;
-    if (command.type !== 'execute' || (this.#queues.size === 0 && !mayBeCold)) {
-      this.#onWarm(ticket, command);
-      return true;
-    }
+  take(ticket: number, command: ExecuteRequest): boolean {
     const { pendingBytesMax, pendingCommandsMax } = this.#seat.limits;
     if (this.#bytes >= pendingBytesMax || this.#commands >= pendingCommandsMax) return false;
     // Writes without a session have no order.
@@ -56,6 +54,7 @@ export class ColdWrites {
     });
     const held: Held = { ticket, command, queue, prefetcher, isWarm: false };
     if (this.#queues.get(queue)?.push(held) === undefined) this.#queues.set(queue, [held]);
+    this.isActive = true;
     this.#count(command, 1);
     this.#probe(held);
     return true;
@@ -63,7 +62,8 @@ export class ColdWrites {
 
   /** Resumes the writes whose loads have completed. */
   resume(): void {
-    if (this.#loaded.length > 0) for (const held of this.#loaded.splice(0)) this.#probe(held);
+    for (const held of this.#loaded.splice(0)) this.#probe(held);
+    this.isActive = this.#queues.size > 0;
   }
 
   /** Releases all writes when the replica no longer leads, because its refusals must not wait for the disk. */

@@ -39,6 +39,8 @@ interface Held {
 }
 
 export class DecisionGate<T extends LogTypes = LogTypes> {
+  /** Whether a pause is expected or in force. */
+  isActive = false;
   readonly #seat: LogSeat;
   readonly #log: ReplicatedLog<T>;
   readonly #state: GroupState;
@@ -97,7 +99,7 @@ export class DecisionGate<T extends LogTypes = LogTypes> {
     return true;
   }
 
-  /** Answers the renewals that only the pause holds back. Called in every step. */
+  /** Answers the renewals that only the pause holds back. Called in every step while active. */
   answerRenewals(): void {
     if (!this.#isPaused) return;
     const { applied, coordination, isBeingReplaced } = this.#state;
@@ -146,6 +148,7 @@ export class DecisionGate<T extends LogTypes = LogTypes> {
   }
 
   #limitDecisions(): void {
+    this.isActive = this.#expectsPause || this.#isPaused;
     if (!this.#log.leading) return;
     if (this.#isPaused) return this.#log.limitDecisions?.('none');
     this.#log.limitDecisions?.(this.#expectsPause ? 'durable' : 'all');

@@ -249,7 +249,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
    * `ColdWrites` keeps the order of each session.
    */
   #takeInputs(inputs: readonly ReplicaInput[], nowMs: number): void {
-    this.#coldWrites.resume();
+    if (this.#coldWrites.isActive) this.#coldWrites.resume();
     if (this.#canReleaseMessages(nowMs))
       for (const { from, body } of this.#heldMessages.takeAll()) this.#onMessage(from, body);
     for (const input of inputs) if (!this.#holdsBack(input, nowMs)) this.#onInput(input);
@@ -272,7 +272,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
 
   /** Reads use the estimate of log time, so its update precedes them. Renewals may come at any point. */
   #answer(nowMs: number): void {
-    this.decisions.answerRenewals();
+    if (this.decisions.isActive) this.decisions.answerRenewals();
     this.#time.onStepEnd(this.leader, nowMs);
     this.#reads.serve();
   }
@@ -571,9 +571,14 @@ export class LogReplica<T extends LogTypes> implements Replica {
       case 'local-read':
         this.#reads.addLocal(ticket, operations, request.floor ?? 0);
         return;
-      default:
-        if (!this.#coldWrites.take(ticket, request, this.#log.leading))
-          this.#refuseAsBusy(ticket, 'commands that wait for the disk');
+      case 'open-session':
+        this.#queueWrite(ticket, request);
+        return;
+      case 'execute': {
+        const mayWait = this.#coldWrites.isActive || (this.#log.leading && this.#seat.stateStorage.isSlow === true);
+        if (!mayWait) this.#queueWrite(ticket, request);
+        else if (!this.#coldWrites.take(ticket, request)) this.#refuseAsBusy(ticket, 'commands that wait for the disk');
+      }
     }
   }
 
@@ -597,9 +602,10 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   #queueWrite(ticket: number, command: LoggedCommand): void {
-    const isFlushKeepingUp = this.#isFlushKeepingUp();
-    if (isFlushKeepingUp && this.decisions.queue(ticket, command)) return;
-    this.#refuseAsBusy(ticket, isFlushKeepingUp ? 'undecided commands' : 'unflushed changes');
+    if (!this.#isFlushKeepingUp()) return this.#refuseAsBusy(ticket, 'unflushed changes');
+    const { decisions } = this;
+    const isQueued = decisions.isActive ? decisions.queue(ticket, command) : this.#proposals.take(ticket, command);
+    if (!isQueued) this.#refuseAsBusy(ticket, 'undecided commands');
   }
 
   #isFlushKeepingUp(): boolean {

@@ -21,6 +21,8 @@ interface BusyGroup {
 }
 
 export class BusyGroups {
+  /** False only while no group is busy. Then only a `busy` answer needs a call. */
+  isActive = false;
   readonly #limits: GroupLimits;
   readonly #groups = new Map<GroupId, BusyGroup>();
 
@@ -45,6 +47,7 @@ export class BusyGroups {
   onAnswered(request: ExecuteRequest, holder: Holder, isBusy: boolean, nowMs: number): void {
     let group = this.#groups.get(request.group);
     group?.inFlight.delete(request);
+    this.isActive = isBusy || this.#groups.size > 0;
     if (!isBusy) return;
     group ??= { inFlight: new Holdings(), refusedMs: nowMs, waiter: undefined };
     this.#groups.set(request.group, group);

@@ -238,7 +238,8 @@ export class ClientEndpoint {
 
   #checkBusyGroup({ usage }: ClientLink, body: RequestBody): string | undefined {
     if (body.type !== 'group' || body.request.type !== 'execute') return undefined;
-    if (this.#busyGroups.admit(body.request, usage.holder, this.#cameInMs)) return undefined;
+    if (!this.#busyGroups.isActive || this.#busyGroups.admit(body.request, usage.holder, this.#cameInMs))
+      return undefined;
     usage.onRefused('bytes');
     return `this client has its share of the undecided commands of group ${body.request.group}; retry later`;
   }
@@ -265,7 +266,8 @@ export class ClientEndpoint {
       this.#measures.requests.note(asked.request, body as GroupReply, this.#repliesMs - cameInMs);
       if (asked.request.type === 'execute') {
         const isBusy = body.type === 'refused' && body.code === 'busy';
-        this.#busyGroups.onAnswered(asked.request, link.usage.holder, isBusy, this.#repliesMs);
+        if (isBusy || this.#busyGroups.isActive)
+          this.#busyGroups.onAnswered(asked.request, link.usage.holder, isBusy, this.#repliesMs);
       }
       if (body.type !== 'refused') this.#servedInMs = this.#repliesMs - cameInMs;
     }

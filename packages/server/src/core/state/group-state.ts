@@ -238,7 +238,8 @@ export class GroupState {
     this.coordination?.history.end();
     // A purge erases all kept values, because a session does not know the keys of its replies, and needs them only for
     // seconds.
-    if ((this.coordination?.purges.latest ?? 0) > this.applied.revision) this.#sessions.eraseValues();
+    if (this.coordination?.isPlain === false && this.coordination.purges.latest > this.applied.revision)
+      this.#sessions.eraseValues();
     this.#position.set({ index: index + 1, revision: this.#context.revision, logMs, leaseMs });
     this.#noteLostTime(batch.header);
     this.totalWorkBytes += this.#context.workBytes;

@@ -81,12 +81,17 @@ export interface MachineOptions {
 }
 
 export interface LoadedTables extends Tables {
+  /** Set at the start of an entry, and cleared by any command but a plain put. */
+  isPlain: boolean;
   /**
    * All tables, in the order of their storage keys. They also expire in that order: leases before timers, so that no
    * lock waits behind a backlog of keys.
    */
   readonly all: readonly Table[];
-  /** The tables that can have deadlines, which every entry visits. */
+  /** The tables that are skipped while `isPlain`, and the others. */
+  readonly optional: readonly Table[];
+  readonly basic: readonly Table[];
+  /** The tables that can have deadlines. */
   readonly timed: readonly Table[];
   readonly audited: readonly Audited[];
 }
@@ -143,11 +148,14 @@ export function loadTables(
     discards,
     indexes,
   ];
+  const optional: Table[] = [leases, keys.timers, results, intents, decisions, purges, discards, indexes];
+  const basic = all.filter((table) => !optional.includes(table));
   const timed = all.filter((table) => 'expire' in table);
   const audited = [intents, leases, new HistoryAudit(history.table, (revision) => intents.has(revision))];
   return {
     group: place.group,
     invariants,
+    isPlain: false,
     keys,
     leases,
     results,
@@ -162,9 +170,18 @@ export function loadTables(
     discards,
     indexes,
     all,
+    optional,
+    basic,
     timed,
     audited,
   };
+}
+
+function hasOnlyPlainKeys(tables: LoadedTables, now: LogTime): boolean {
+  const { keys, leases, results, intents, indexes, purges, discards, optional } = tables;
+  if (keys.timers.size + leases.size + results.size + intents.size + indexes.bytes > 0) return false;
+  if (purges.isSweeping || discards.isSweeping) return false;
+  return optional.every((table) => !table.unflushedBytes && (table.dueInMs?.(now) ?? Infinity) === Infinity);
 }
 
 /**
@@ -187,6 +204,7 @@ function keyOf({ bytes, keyStart, keyEnd }: CommandCursor): Uint8Array {
 export type CoordinationView = Pick<
   KeyValueMachine,
   | 'invariants'
+  | 'isPlain'
   | 'intents'
   | 'decisions'
   | 'history'
@@ -226,6 +244,11 @@ export class KeyValueMachine implements StateMachine {
   /** The machine's tables, only for the files of state/. */
   get tables(): Tables {
     return this.#tables;
+  }
+
+  /** See `Tables`. */
+  get isPlain(): boolean {
+    return this.#tables.isPlain;
   }
 
   get intents(): Pick<IntentTable, 'size' | 'all' | 'get' | 'has' | 'blockerOf' | 'lastFinishedPart'> {
@@ -285,7 +308,7 @@ export class KeyValueMachine implements StateMachine {
 
   /** Whether the group has a key with a TTL, or a lease. */
   get canExpire(): boolean {
-    return this.#tables.keys.timers.size + this.#tables.leases.size > 0;
+    return !this.isPlain && this.#tables.keys.timers.size + this.#tables.leases.size > 0;
   }
 
   get leases(): Pick<LeaseTable, 'get' | 'hasFewerThan' | 'size'> {
@@ -354,12 +377,13 @@ export class KeyValueMachine implements StateMachine {
     this.#unflushedBytes = undefined;
     // A put is not decoded, so that it allocates nothing.
     const isPlainPut = cursor.type === 'put' && context.prefixes === undefined && !keys.restore.isExclusive;
-    if (isPlainPut && (intents.size === 0 || !intents.isLocked(keyLock(keyOf(cursor))))) {
+    if (isPlainPut && (this.isPlain || intents.size === 0 || !intents.isLocked(keyLock(keyOf(cursor))))) {
       keys.put(cursor, version, context);
       return { type: 'written', version };
     }
     if (context.workBytes > workBytesMax(cursor.type)) return { type: 'not-executed', ...tooMuchWork };
     context.isLarge = cursor.end - cursor.start > ORDINARY_COMMAND_BYTES_MAX && !isBasicType(cursor.type);
+    this.#tables.isPlain = false;
     const execution = execute(this.#tables, cursor.decode(), version, context);
     if (execution.type === 'mismatch') this.#mismatchBytes += execution.value?.length ?? 0;
     return execution;
@@ -368,7 +392,7 @@ export class KeyValueMachine implements StateMachine {
   /** Called before a command takes its revision: removes the overdue keys and leases that it names. */
   expireNamed(cursor: CommandCursor, context: ApplyContext): void {
     // Beyond this much work, `apply` refuses the command.
-    if (!this.#tables.overdue.mayExist || context.workBytes > workBytesMax(cursor.type)) return;
+    if (this.isPlain || !this.#tables.overdue.mayExist || context.workBytes > workBytesMax(cursor.type)) return;
     const command = cursor.decode();
     executorOf(command).expire?.(this.#tables, command, context);
   }
@@ -376,7 +400,7 @@ export class KeyValueMachine implements StateMachine {
   /** Reads what `apply` will read from the storage, and changes nothing. */
   probe(commands: CommandBlock, principal: number, probe: ReadProbe): void {
     const { history, overdue, indexes } = this.#tables;
-    const putsRead = history.recorder.mayPutsRead || overdue.mayExist;
+    const putsRead = history.recorder.mayPutsRead || (!this.isPlain && overdue.mayExist);
     // Few puts concern an index, so while the disk is fast, only a sample of the blocks is searched for them.
     if (commands.hasOnlyPuts === true && !putsRead && (indexes.size === 0 || !probe.takeSample())) return;
     for (const cursor = new CommandCursor(commands); cursor.next();) {
@@ -390,6 +414,7 @@ export class KeyValueMachine implements StateMachine {
   }
 
   probeExpiry(context: ApplyContext, probe: ReadProbe): void {
+    if (this.isPlain) return;
     const { keys, leases, results, purges, discards, indexes } = this.#tables;
     if (indexes.size > 0) leases.probeExpiry(context, probe);
     if (discards.isSweeping) probe.read(() => discards.probeStep(context));
@@ -403,7 +428,8 @@ export class KeyValueMachine implements StateMachine {
   }
 
   get unflushedBytes(): number {
-    return (this.#unflushedBytes ??= this.#tables.all.reduce((sum, table) => sum + (table.unflushedBytes ?? 0), 0));
+    const tables = this.isPlain ? this.#tables.basic : this.#tables.all;
+    return (this.#unflushedBytes ??= tables.reduce((sum, table) => sum + (table.unflushedBytes ?? 0), 0));
   }
 
   startFlush(): Flush {
@@ -426,6 +452,9 @@ export class KeyValueMachine implements StateMachine {
     this.#mismatchBytes = 0;
     keys.beginLogEntry(context);
     history.begin(context);
+    this.#tables.isPlain ||= hasOnlyPlainKeys(this.#tables, context);
+    // If the entry has no room for expiry, even an empty table reports it as cut.
+    if (this.isPlain && context.expiredKeysMax > 0 && context.tombstoneBytesLeft > 0) return overdue.begin(context);
     purges.step(context);
     discards.step(context);
     overdue.begin(context);
@@ -435,6 +464,7 @@ export class KeyValueMachine implements StateMachine {
   }
 
   dueInMs(now: LogTime): number {
+    if (this.isPlain) return Infinity;
     let dueInMs = Infinity;
     for (const table of this.#tables.timed) dueInMs = Math.min(dueInMs, table.dueInMs?.(now) ?? Infinity);
     return dueInMs;
@@ -442,6 +472,8 @@ export class KeyValueMachine implements StateMachine {
 
   audit(invariants: Invariants): void {
     for (const table of this.#tables.audited) table.audit(invariants);
+    const isTrue = !this.isPlain || hasOnlyPlainKeys(this.#tables, { logMs: 0, leaseMs: 0 });
+    invariants.check(isTrue, 'the tables that a plain group skips are empty');
   }
 
   describe(): LogFields {

@@ -20,6 +20,11 @@ import type { UsageTable } from './usage/usage-table.ts';
 export interface Tables {
   readonly group: GroupId;
   readonly invariants: Invariants;
+  /**
+   * True only while the group has no TTL, lease, idempotency result, intent, index or sweep, and the tables of those
+   * have nothing to flush. Plain puts and reads then skip these tables. It changes no result, so replicas may differ.
+   */
+  readonly isPlain: boolean;
   readonly keys: Keyspace;
   readonly leases: LeaseTable;
   readonly results: ResultTable;

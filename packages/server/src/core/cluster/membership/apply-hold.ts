@@ -35,6 +35,11 @@ export class ApplyHold {
     if (ports.scrub?.isDamaged === true) this.#untilMs = ports.clock.monotonicMs() + GRACE_MS;
   }
 
+  /** Once the hold is over, it stays so. */
+  get isOver(): boolean {
+    return this.#untilMs === undefined;
+  }
+
   /** Whether the replica must neither apply entries nor take new ones, which would pile up in memory. */
   holds(group: GroupId): boolean {
     if (this.#untilMs === undefined || group === METADATA_GROUP) return false;

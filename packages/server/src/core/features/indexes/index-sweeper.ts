@@ -21,7 +21,7 @@ export class IndexSweeper {
     this.wake(group);
   }
 
-  /** Must be called when a replica with indexes has applied entries. */
+  /** Must be called when a replica that may have indexes has applied entries. */
   wake(group: GroupId): void {
     const replica = this.#host.replicas.get(group);
     const tables = replica?.term.node === this.#host.self ? replica.logState?.coordination : undefined;

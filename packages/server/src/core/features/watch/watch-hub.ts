@@ -117,7 +117,7 @@ export class WatchHub implements WatchOwner {
 
   /** @internal */
   isWatched(id: GroupId): boolean {
-    return this.#groups.get(id)?.isWatched === true;
+    return this.#watches.size > 0 && this.#groups.get(id)?.isWatched === true;
   }
 
   /** The group has applied entries in this turn. */
@@ -126,7 +126,7 @@ export class WatchHub implements WatchOwner {
     if (group === undefined) return;
     this.#uncharged.add(group);
     this.#host.turnListeners.add(this);
-    if (group.isWatched) this.#awake.add(group);
+    if (this.isWatched(id)) this.#awake.add(group);
   }
 
   start(request: WatchRequest, responder: Responder, link: WatchLink): void {
@@ -161,9 +161,7 @@ export class WatchHub implements WatchOwner {
   }
 
   endTurn(): void {
-    if (this.#queue.hasCongested) this.#queue.retryCongested();
-    if (this.#hasWork()) this.#work();
-    if (this.#queue.hasCongested) this.#pollLater();
+    if (this.#watches.size > 0 || this.#round !== undefined) this.#serve();
     for (const group of this.#uncharged) {
       const { feeds, expiryFeeds } = group;
       this.#uncharged.delete(group);
@@ -172,6 +170,12 @@ export class WatchHub implements WatchOwner {
       if (hasHadExpiries) this.#budget.charge(expiryFeeds.ring, expiryFeeds.isEmpty ? UNREAD_EXPIRIES_SHARE : 1);
     }
     if (this.#watches.size === 0) this.#host.turnListeners.delete(this);
+  }
+
+  #serve(): void {
+    if (this.#queue.hasCongested) this.#queue.retryCongested();
+    if (this.#hasWork()) this.#work();
+    if (this.#queue.hasCongested) this.#pollLater();
   }
 
   stop(): void {

@@ -100,13 +100,14 @@ export class ReplicaFactory {
   /** The services that every group gets. */
   #budgetsOf(group: GroupId): NodeServices {
     const { replicas, workBudget, readScheduler, applyHold } = this.#host;
+    const hold = applyHold.isOver ? undefined : applyHold;
     const { memory } = this.#host.features;
     return {
       ...noServices,
       workBudget,
       readScheduler,
-      isDiskBehind: () => applyHold.holds(group) || memory.shouldWait(group),
-      mayApply: () => !applyHold.holds(group) && memory.mayApply(group),
+      isDiskBehind: () => hold?.holds(group) === true || memory.shouldWait(group),
+      mayApply: () => hold?.holds(group) !== true && memory.mayApply(group),
       hostedGroups: () => replicas.size,
       keyHolds: this.#keyHolds,
       overdueGroups: () => [...replicas.values()].filter(({ logState }) => logState?.hasOverdue === true).length,

@@ -16,9 +16,9 @@ type Message = Extract<ReplicaInput, { type: 'message' }>;
  * are dropped, and the leader sends their entries again.
  */
 const MESSAGES_MAX = 256;
-const NONE: readonly never[] = [];
 
 export class HeldMessages {
+  isEmpty = true;
   readonly #messages: Message[] = [];
   #bytes = 0;
 
@@ -26,15 +26,13 @@ export class HeldMessages {
     mark('follower-waits-for-reads');
     if (this.#messages.length >= limits.share(MESSAGES_MAX) || this.#bytes >= limits.heldMessageBytesMax) return;
     this.#messages.push(message);
+    this.isEmpty = false;
     this.#bytes += message.body.length;
-  }
-
-  get isEmpty(): boolean {
-    return this.#messages.length === 0;
   }
 
   takeAll(): readonly Message[] {
     this.#bytes = 0;
-    return this.isEmpty ? NONE : this.#messages.splice(0);
+    this.isEmpty = true;
+    return this.#messages.splice(0);
   }
 }

@@ -372,7 +372,7 @@ export class ReadQueue {
     const { coordination } = this.#state;
     if (coordination?.hasExclusiveRestore === true && !mayReadInRestore(request.query))
       return refusal(RESTORE_UNFINISHED.code, RESTORE_UNFINISHED.message);
-    if (coordination === undefined || coordination.intents.size === 0) return undefined;
+    if (coordination?.isPlain !== false || coordination.intents.size === 0) return undefined;
     if (request.type === 'local-read' && request.floor === undefined) return undefined;
     const blocked = coordination.conflictOfRead(request.query, reply);
     return blocked && { ...refusal(blocked.code, blocked.message), ...blocked };

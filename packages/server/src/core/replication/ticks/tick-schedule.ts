@@ -62,7 +62,8 @@ export class TickSchedule<T extends LogTypes> {
   header({ elapsedMs }: Elapsed): EntryHeader | undefined {
     const header = this.#seat.header(this.credit);
     const { coordination } = this.#state;
-    if (header === undefined || !(coordination?.purges.isSweeping || coordination?.discards.isSweeping)) return header;
+    if (header === undefined || coordination?.isPlain !== false) return header;
+    if (!coordination.purges.isSweeping && !coordination.discards.isSweeping) return header;
     return withSweepLimit(header, Math.max(0, elapsedMs - this.#workedMs), this.#seat.workBudget.isIdle);
   }
 
@@ -80,9 +81,10 @@ export class TickSchedule<T extends LogTypes> {
     // The history of a group without changes is complete, whenever it starts.
     const shares = applied.revision === 0 ? 0 : this.#seat.historyShares();
     const historyMs = coordination?.history.trimmer.tickInMs(applied.logMs, passed.elapsedMs, spareBytes, shares);
-    const purgeMs = coordination?.purges.tickInMs(passed.elapsedMs);
-    const discardMs = coordination?.discards.tickInMs(passed.elapsedMs);
-    return Math.min(deadlineMs, historyMs ?? Infinity, purgeMs ?? Infinity, discardMs ?? Infinity);
+    const dueMs = Math.min(deadlineMs, historyMs ?? Infinity);
+    if (coordination?.isPlain !== false) return dueMs;
+    const { purges, discards } = coordination;
+    return Math.min(dueMs, purges.tickInMs(passed.elapsedMs), discards.tickInMs(passed.elapsedMs));
   }
 
   tickNeed(nowMs: number): TickNeed {

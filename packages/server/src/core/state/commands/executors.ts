@@ -172,7 +172,7 @@ export function execute(tables: Tables, command: Command, revision: Version, con
 
 export function answer(tables: Tables, query: Query, now: QueryTime): Answer {
   const { keys, leases } = tables;
-  const overdue = tables.overdue.view(now);
+  const overdue = tables.isPlain ? undefined : tables.overdue.view(now);
   const live = overdue && keys.table.without(overdue);
   switch (query.type) {
     case 'get':

@@ -172,3 +172,11 @@ describe('an overdue lease', () => {
     expect(rig.run(atomic([step.put('a', '2')], [guard('m', other)]))).toMatchObject({ code: 'lock-lost' });
   });
 });
+
+it('an entry without room for expiry takes a revision even in a group without deadlines, as in old logs', () => {
+  const rig = new BehindRig();
+  rig.apply([execute([put('a', 'v')])]);
+  const { revision } = rig.state.applied;
+  rig.apply([]);
+  expect([rig.state.coordination.isPlain, rig.state.applied.revision]).toEqual([true, revision + 1]);
+});
