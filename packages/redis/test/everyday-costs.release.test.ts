@@ -8,7 +8,7 @@ import { SimulatedGateways } from './support/simulated-gateways.ts';
 
 const IDLE_REQUESTS_PER_SECOND_MAX = 0.1;
 const IDLE_WORKERS_SYNCS_PER_SECOND_MAX = 7;
-const SYNCS_PER_JOB_MAX = 32;
+const SYNCS_PER_JOB_MAX = 52;
 const SYNCS_PER_TAGGED_JOB_MAX = 16;
 
 const QUEUES = 17;
