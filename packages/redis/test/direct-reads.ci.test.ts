@@ -1,7 +1,7 @@
 /** A gateway reads the partitions that its node leads by a function call, and lets no reply rest on a stale read. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, expect, it, vi } from 'vitest';
-import { KeySeries } from '../src/execution/transaction/key-series.ts';
+import { RepeatedQueries } from '../src/execution/transaction/repeated-queries.ts';
 import { Reader } from '../src/execution/transaction/reader.ts';
 import { Residents } from '../src/execution/transaction/residents.ts';
 import { ScriptLock } from '../src/execution/transaction/script-lock.ts';
@@ -119,7 +119,7 @@ it('reads a key that keeps changing in at most two attempts', async () => {
   const writers = Array.from({ length: 8 }, (_, place) => delay(place).then(keepWriting));
   await time.pass(20);
   // Each attempt asks for guesses once.
-  const run = vi.spyOn(KeySeries.prototype, 'takeGuesses');
+  const run = vi.spyOn(RepeatedQueries.prototype, 'takeGuesses');
   const attempts = [];
   for (let reads = 0; reads < 50; reads += 1) {
     run.mockClear();

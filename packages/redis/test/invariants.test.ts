@@ -8,7 +8,7 @@ import { takeViolations } from '@kvorum/test-support/violations';
 import { KeyQueues } from '../src/execution/scheduling/key-queues.ts';
 import type { Done } from '../src/execution/run-batch.ts';
 import { Runners } from '../src/execution/threads/runners.ts';
-import { KeySeries } from '../src/execution/transaction/key-series.ts';
+import { RepeatedQueries } from '../src/execution/transaction/repeated-queries.ts';
 import { Reader } from '../src/execution/transaction/reader.ts';
 import { BlockedClients } from '../src/services/blocked-clients.ts';
 
@@ -56,7 +56,7 @@ it.each([
   { by: 'a large request', cause: new KvorumError('too-large', 'too many changes') },
   { by: 'the session', cause: new KvorumError('busy', 'overloaded') },
 ])('notices that $by would repeat a committed write', async ({ cause }) => {
-  vi.spyOn(KeySeries.prototype, 'learn').mockImplementationOnce(() => {
+  vi.spyOn(RepeatedQueries.prototype, 'learn').mockImplementationOnce(() => {
     throw cause;
   });
   // The commit changes no key that was read, so the validation of the refusal passes.

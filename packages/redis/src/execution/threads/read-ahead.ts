@@ -18,7 +18,7 @@ import type { Script } from '../../commands/scripts.ts';
 import type { Reads } from '../../data/draft-host.ts';
 import type { Draft } from '../../data/draft.ts';
 import { isReadAhead, parseQuery } from '../../data/names.ts';
-import { parseNumberedKey, raiseNumber } from '../numbered-keys.ts';
+import { parseNumberedKey, raiseNumber } from './numbered-keys.ts';
 
 interface Template {
   /** Literal text, and the indexes of arguments. */

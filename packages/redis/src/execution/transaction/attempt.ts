@@ -164,7 +164,7 @@ async function readNamedKeys({ host: { store, runners }, claims, plan, reader }:
   await forEachInSlices(neededBy(plan.steps, usedBefore), (need) => {
     needs.add(need);
   });
-  const guesses = [...claims.lock.lastPages, ...store.keySeries.takeGuesses(plan.steps)];
+  const guesses = [...claims.lock.lastPages, ...store.repeatedQueries.takeGuesses(plan.steps)];
   await reader.load([...needs], guesses);
 }
 

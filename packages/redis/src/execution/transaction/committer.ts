@@ -112,7 +112,7 @@ export class Committer {
     const onCommitted = (committed: Committed): void => {
       this.#onWritten(changes);
       lock.onCommitted(changes);
-      store.keySeries.learn(steps, done, values);
+      store.repeatedQueries.learn(steps, done.queries);
       if (!reader.usesResidents) return;
       const keys = reader.keys.filter((key) => !expectedAbsent.has(key));
       residents.keep(store, values, keys, changes, committed);

@@ -21,7 +21,7 @@ import type { Services } from '../../services/services.ts';
 import type { DirectReads } from './direct-reads.ts';
 import { inSessionOf } from './direct-reads.ts';
 import { HotKeys } from './hot-keys.ts';
-import { KeySeries } from './key-series.ts';
+import { RepeatedQueries } from './repeated-queries.ts';
 import type { Hold, ReadBudget } from './read-budget.ts';
 
 /** The approximate memory of a read, excluding its value. */
@@ -58,7 +58,7 @@ export class Store {
     scan: new Gate(LISTINGS_MAX, 'SCAN commands'),
   };
   readonly hotKeys = new HotKeys();
-  readonly keySeries = new KeySeries();
+  readonly repeatedQueries = new RepeatedQueries();
   /** The keys whose scripts take the script lock. */
   readonly lockedKeys = new LRUCache<string, true>({ max: LOCKED_KEYS_MAX, ttl: LOCKING_MS });
   /** `ScriptLock.lastPages`, by lock. */

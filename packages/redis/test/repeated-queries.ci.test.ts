@@ -1,7 +1,7 @@
-/** The gateway guesses the numbered keys of a lone script's next run, and a wrong guess changes no reply. */
+/** The gateway reads what a lone script keeps asking for, so that the script need not stop. */
 import { afterEach, expect, it, vi } from 'vitest';
+import { parseQuery } from '../src/data/names.ts';
 import { BatchThread } from '../src/execution/threads/batch-thread.ts';
-import { ScriptRecords } from '../src/execution/threads/script-records.ts';
 import { Reader } from '../src/execution/transaction/reader.ts';
 import { startSingleLeader } from './support/single-leader.ts';
 
@@ -12,10 +12,10 @@ const TAKE_JOB = `
 afterEach(() => void vi.restoreAllMocks());
 
 /** Takes a job per id. Returns their data, and the ids at which the script had to stop for a read. */
-async function takeJobs(ids: readonly string[], storedIds = ids) {
+async function takeJobs(ids: readonly string[]) {
   const { cluster, time, leader } = startSingleLeader(4);
   const redis = cluster.redisAt(leader);
-  await time.until(redis.mset(storedIds.flatMap((id) => [`job:${id}:data`, `data ${id}`])));
+  await time.until(redis.mset(ids.flatMap((id) => [`job:${id}:data`, `data ${id}`])));
   await time.until(redis.rpush('queue', ...ids));
   const sha = await time.until(redis.script('LOAD', TAKE_JOB));
   const load = vi.spyOn(Reader.prototype, 'load');
@@ -25,19 +25,9 @@ async function takeJobs(ids: readonly string[], storedIds = ids) {
   return { data, stops };
 }
 
-it.each([
-  { ids: ['7', '8', '9', '10', '11'], stops: ['7', '8'] },
-  { ids: ['008', '009', '010', '011'], stops: ['008', '009'] },
-  { ids: ['1', '2', '3', '20', '21', '22'], stops: ['1', '2', '20', '21'] },
-  { ids: ['5', '4', '3', '2'], stops: ['5', '4', '3', '2'] },
-])('a script in the thread on the jobs $ids stops only for $stops', async ({ ids, stops }) => {
-  vi.spyOn(ScriptRecords.prototype, 'mayTryLoop').mockReturnValue(false);
-  expect(await takeJobs(ids)).toEqual({ data: ids.map((id) => `data ${id}`), stops });
-});
-
 it('a script on the event loop stops for no job', async () => {
   // The first run is in the thread.
-  expect((await takeJobs(['5', '4', '3', '2'])).stops).toEqual(['5']);
+  expect(await takeJobs(['5', '4', '3'])).toEqual({ data: ['data 5', 'data 4', 'data 3'], stops: ['5'] });
 });
 
 it('a script that keeps publishing to a channel stays on the event loop, and counts a new subscriber', async () => {
@@ -52,20 +42,17 @@ it('a script that keeps publishing to a channel stays on the event loop, and cou
   expect(inThread).not.toHaveBeenCalled();
 });
 
-it('a guessed key may be absent', async () => {
-  const { data } = await takeJobs(['1', '2', '3', '4'], ['1', '2', '4']);
-  expect(data).toEqual(['data 1', 'data 2', null, 'data 4']);
-});
-
-it('guesses a key once, and for each queue separately', async () => {
+it('guesses a query once, and for each queue separately', async () => {
   const { cluster, time, leader } = startSingleLeader(4);
   const redis = cluster.redisAt(leader);
-  await time.until(redis.mset(['1', '2', '51', '52'].flatMap((id) => [`job:${id}:data`, id])));
   await time.until(Promise.all([redis.rpush('low', 1, 2), redis.rpush('high', 51, 52)]));
-  const sha = await time.until(redis.script('LOAD', TAKE_JOB));
+  await time.until(redis.mset('low:limit', 1, 'high:limit', 1));
+  const source = "return redis.call('lpop', KEYS[1]) and redis.call('ttl', KEYS[1] .. ':limit')";
+  const sha = await time.until(redis.script('LOAD', source));
   const take = (queue: string) => time.until(redis.evalsha(sha, 1, queue));
   for (const queue of ['low', 'high', 'low', 'high']) await take(queue);
   const load = vi.spyOn(Reader.prototype, 'load');
   for (const queue of ['low', 'low', 'high', 'high']) expect(await take(queue)).toBeNull();
-  expect(load.mock.calls.map(([, guesses]) => guesses)).toEqual([['job:3:data'], [], ['job:53:data'], []]);
+  const guessed = load.mock.calls.map(([, guesses]) => guesses.map(parseQuery));
+  expect(guessed).toEqual([[['ttl', 'low:limit']], [], [['ttl', 'high:limit']], []]);
 });
