@@ -7,15 +7,15 @@
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
+import '../scripts/register-strip-types.js';
 import { Cluster, programOf } from './lib/cluster.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
-import { inParallel } from './lib/load.js';
+import { inParallel, until } from './lib/load.js';
 import { MIB, startProcess, stopProcesses, temporaryDirectory, untilQuiet } from './lib/processes.js';
-import { hasSeaweed, startSeaweed } from './lib/seaweed.js';
 import { print, table } from './lib/table.js';
 
 const FILL_BYTES_IN_FLIGHT = 4 * MIB;
@@ -33,15 +33,16 @@ const value = randomBytes(flags.valueBytes);
 const keys = Math.ceil((flags.megabytes * 1e6) / value.length);
 const file = path.join(temporaryDirectory(), 'backup.kvorum');
 
-if (!hasSeaweed()) print('Skipping the backup to S3: "weed" of SeaweedFS is not on the PATH.');
-const [original, store] = await Promise.all([startCluster().then(fill), hasSeaweed() ? startSeaweed() : undefined]);
+const hasSeaweed = process.env.PATH.split(path.delimiter).some((folder) => existsSync(path.join(folder, 'weed')));
+if (!hasSeaweed) print('Skipping the backup to S3: "weed" of SeaweedFS is not on the PATH.');
+const [original, store] = await Promise.all([startCluster().then(fill), hasSeaweed ? startStore() : undefined]);
 const row = table(['Step', 'Time (s)', 'MB/s', 'Peak RSS (MiB)']);
 
 await measure('Backup to a file', [...original.command, 'backup', file]);
 
 if (store !== undefined) {
   const recipient = await identityToRecipient(await generateIdentity());
-  const args = [...original.command, 'backup', `${store.url}/kvorum`, '--recipient', recipient];
+  const args = [...original.command, 'backup', `s3://${store.bucket}/kvorum`, '--recipient', recipient];
   await measure('Encrypted backup to S3', args, store.env);
   await store.stop();
 }
@@ -68,6 +69,16 @@ async function startCluster() {
   const client = await cluster.connect({ timeoutMs: 60_000 });
   await client.cluster.setHistory({ enabled: false });
   return { cluster, client, command: ['client', '-s', cluster.addresses[0]] };
+}
+
+async function startStore() {
+  const { startSeaweed } = await import('../test-support/servers/seaweed.ts');
+  const seaweed = await startSeaweed(temporaryDirectory());
+  // A new server holds its first large object for about 15 s, which no measurement may include.
+  const probe = () =>
+    seaweed.fetch('/probe', { method: 'PUT', body: Buffer.alloc(24 * MIB), signal: AbortSignal.timeout(60_000) });
+  await until('weed', async () => (await probe()).ok);
+  return seaweed;
 }
 
 async function fill(started) {

@@ -20,9 +20,8 @@ export interface Seaweed {
   stop(): Promise<void>;
 }
 
-/** Resolves when the empty bucket accepts writes. */
-export async function startSeaweed(): Promise<Seaweed> {
-  const directory = mkdtempSync(path.join(tmpdir(), 'kvorum-seaweed-'));
+/** Resolves when the empty bucket accepts writes. `stop` removes the directory. */
+export async function startSeaweed(directory = mkdtempSync(path.join(tmpdir(), 'kvorum-seaweed-'))): Promise<Seaweed> {
   const credentials = { accessKey: 'kvorum-test', secretKey: randomUUID() };
   const identities = [{ name: 'test', credentials: [credentials], actions: ['Admin', 'Read', 'Write', 'List'] }];
   writeFileSync(path.join(directory, 's3.json'), JSON.stringify({ identities }));
@@ -43,7 +42,7 @@ export async function startSeaweed(): Promise<Seaweed> {
   };
   for (const service of ['master', 'volume', 'filer', 's3'])
     for (const port of ['port', 'port.grpc']) flags[`${service}.${port}`] = await freePort();
-  const args = ['server', ...Object.entries(flags).map(([name, value]) => `-${name}=${value}`)];
+  const args = [`-logdir=${directory}`, 'server', ...Object.entries(flags).map(([name, value]) => `-${name}=${value}`)];
   const child = spawn('weed', args, {
     cwd: directory,
     env: { PATH: process.env['PATH'] },
@@ -54,7 +53,7 @@ export async function startSeaweed(): Promise<Seaweed> {
   child.on('error', (error) => (log += error.message));
   const closed = new Promise((resolve) => child.on('close', resolve));
   const kill = () => child.kill('SIGKILL');
-  process.once('exit', kill);
+  process.prependOnceListener('exit', kill);
 
   const endpoint = `http://127.0.0.1:${flags['s3.port']}`;
   const { accessKey: accessKeyId, secretKey: secretAccessKey } = credentials;
