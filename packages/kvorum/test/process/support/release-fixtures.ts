@@ -1,9 +1,12 @@
-/** Opens the fixtures of a release from 0.4 on with real servers, and checks the data that they have in common. */
-import { createReadStream, readFileSync, renameSync, writeFileSync } from 'node:fs';
+/** Opens the fixtures of a release with real servers, and checks the data that they have in common. */
+import { createReadStream, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { Readable } from 'node:stream';
 import { gunzipSync } from 'node:zlib';
 import { connect, richJson } from '@kvorum/client';
 import { LocalCluster } from '@kvorum/local';
+import { Redis } from 'ioredis';
+import { open, redisOptions } from 'kvorum/local';
 import { expect } from 'vitest';
 import { extract, fixturePath } from '@kvorum/test-support/fixture';
 import { ioredisAt } from '@kvorum/test-support/redis/library';
@@ -18,35 +21,53 @@ const FEW = MEMBERS.slice(0, 300);
 
 export const range = <T>(length: number, itemAt: (i: number) => T): T[] => Array.from({ length }, (_, i) => itemAt(i));
 
+export async function keysOf(entries): Promise<string[]> {
+  return Readable.from(await entries)
+    .map(({ key }) => key)
+    .toArray();
+}
+
 export async function start(bench: Bench) {
   const cluster = await LocalCluster.start(bench.directory('.'), { firstPort: 0, redisPort: 0 });
   bench.atEnd(() => cluster.stop());
   await cluster.ready();
   const client = await connect({ servers: cluster.addresses, timeoutMs: WAIT_MS_MAX });
   bench.atEnd(() => client.close());
-  return { cluster, client, redis: ioredisAt({ bench, port: Number(new URL(cluster.redisUrl).port) }) };
+  return { bench, cluster, client, redis: ioredisAt({ bench, port: Number(new URL(cluster.redisUrl).port) }) };
 }
 
-export type Opened = Awaited<ReturnType<typeof start>>;
+export type Opened = Awaited<ReturnType<typeof start>> & { readonly restoredKeys?: number };
 
 /** The archive names each directory after its node's port. */
-export function unpackDirectories(commit: string, firstPort: number): Bench {
+export function unpackDirectories(commit: string): Bench {
   const bench = testBench();
   const directory = bench.directory('.');
   extract(`${commit}-killed`, directory);
-  for (const place of [0, 1, 2])
-    renameSync(path.join(directory, `d${firstPort + place}`), bench.directory(`n${place + 1}`));
+  const names = readdirSync(directory).filter((name) => /^d\d+$/.test(name));
+  for (const [place, name] of names.sort().entries())
+    renameSync(path.join(directory, name), bench.directory(`n${place + 1}`));
   return bench;
 }
 
-export function openDirectories(commit: string, firstPort: number): Promise<Opened> {
-  return start(unpackDirectories(commit, firstPort));
+export function openDirectories(commit: string): Promise<Opened> {
+  return start(unpackDirectories(commit));
 }
 
-export async function restoreBackup(commit: string): Promise<Opened> {
+/** Opens the directory of `open`. */
+export async function openFolder(commit: string, options = {}): Promise<Omit<Opened, 'cluster'>> {
+  const bench = testBench();
+  extract(`${commit}-folder`, bench.directory('.'));
+  const client = await open(bench.directory('folder'), { timeoutMs: WAIT_MS_MAX, ...options });
+  bench.atEnd(() => client.close());
+  const redis = new Redis(client.redisUrl ?? (await redisOptions(client)), { retryStrategy: () => null });
+  bench.atEnd(() => redis.disconnect());
+  return { bench, client, redis };
+}
+
+export async function restoreBackup(commit: string, options = { restartTtls: true }): Promise<Opened> {
   const opened = await start(testBench());
-  await opened.client.restore(() => createReadStream(fixturePath(`${commit}.backup`)), { restartTtls: true });
-  return opened;
+  const keys = await opened.client.restore(() => createReadStream(fixturePath(`${commit}.backup`)), options);
+  return { ...opened, restoredKeys: keys };
 }
 
 export async function importExport(commit: string): Promise<Opened> {

@@ -1,30 +1,20 @@
-/**
- * Real servers open what release 0.6 stored: its directories after a kill, its backup and its folder of encrypted
- * backups. Most checks end by changing the data that they have read.
- */
+/** What release 0.6 stored. Most checks end by changing the data that they have read. */
 import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { connect } from '@kvorum/client';
 import { LocalCluster } from '@kvorum/local';
-import { expect, it } from 'vitest';
+import { expect } from 'vitest';
 import { extract } from '@kvorum/test-support/fixture';
 import type { Bench } from '@kvorum/test-support/servers/bench';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { outputOf, Release } from '@kvorum/test-support/servers/release';
-import type { Opened } from './support/release-fixtures.ts';
-import {
-  expectKeys,
-  expectSmallKeys,
-  range,
-  restoreBackup,
-  start,
-  unpackDirectories,
-} from './support/release-fixtures.ts';
+import type { Opened } from '../support/release-fixtures.ts';
+import { range, start, unpackDirectories } from '../support/release-fixtures.ts';
 
 const COMMIT = 'b1ecd312';
 const MEMBERS = range(300, (i) => `member-${String(i).padStart(3, '0')}`.padEnd(30, '.'));
-const BETWEEN_BACKUPS = '2027-01-03T12:14:00Z';
+export const BETWEEN_BACKUPS = '2027-01-03T12:14:00Z';
 
 /** Every 4 KiB differ, so chunks that change places are noticed. */
 const longValue = (name: string): string => range(257, (i) => `${name} ${i} `.padEnd(4096, '.')).join('');
@@ -38,7 +28,7 @@ function fieldsOf(reply: unknown): Record<string, unknown> {
 
 const listOf = (reply: unknown) => (reply as unknown[]).map(fieldsOf);
 
-async function expectSmallValues({ client, redis }: Opened): Promise<void> {
+export async function expectSmallValues({ client, redis }: Opened): Promise<void> {
   const entries = await client.getMany(['left', 'right', 'edited', 'ttl']);
   expect(entries.map((entry) => entry?.text)).toEqual(['L', 'R', 'three', 'x']);
   expect(await redis.get('middle')).toBe('42');
@@ -50,7 +40,7 @@ async function expectSmallValues({ client, redis }: Opened): Promise<void> {
   for (const key of ['hash', 'ttl']) expect(await redis.ttl(key), key).toBeGreaterThan(0);
 }
 
-async function expectHistoryAndCursor({ client }: Opened): Promise<void> {
+export async function expectHistoryAndCursor({ client }: Opened): Promise<void> {
   const past = await Readable.from(client.history({ key: 'edited' })).toArray();
   expect(past).toMatchObject([{ text: 'three' }, { text: 'two' }, { text: 'one' }]);
   const watch = client.watch({ key: 'edited', from: (await client.get('cursor'))?.text });
@@ -124,7 +114,7 @@ async function expectLongKeys({ redis }: Opened): Promise<void> {
 }
 
 /** The Redis data that the directories and both kinds of backup hold. */
-async function expectRedisData(opened: Opened): Promise<void> {
+export async function expectRedisData(opened: Opened): Promise<void> {
   await expectStreams(opened);
   await expectConsumerGroups(opened);
   await expectPendingEntries(opened);
@@ -133,20 +123,20 @@ async function expectRedisData(opened: Opened): Promise<void> {
   expect(await opened.redis.exists('retained/left')).toBe(0);
 }
 
-async function expectLongString({ redis }: Opened): Promise<void> {
+export async function expectLongString({ redis }: Opened): Promise<void> {
   const value = longValue('string');
   expect(await redis.get('long/string')).toBe(value);
   expect(await redis.append('long/string', 'new')).toBe(value.length + 3);
   expect(await redis.getrange('long/string', -5, -1)).toBe('..new');
 }
 
-async function expectLongField({ redis }: Opened): Promise<void> {
+export async function expectLongField({ redis }: Opened): Promise<void> {
   expect(await redis.hgetall('long/hash')).toEqual({ before: 'b', other: 'o', long: longValue('field') });
   expect(await redis.hlen('long/hash')).toBe(3);
   expect(await redis.hdel('long/hash', 'long')).toBe(1);
 }
 
-async function expectBackupRecord({ client, cluster }: Opened): Promise<void> {
+export async function expectBackupRecord({ client, cluster }: Opened): Promise<void> {
   const status = await outputOf(Release.current.kvorum('cluster', 'status', '--json', '-s', cluster.addresses[0]));
   const takenMs = Number((await client.get('backup-taken'))?.text);
   expect(takenMs).toBeGreaterThan(0);
@@ -158,7 +148,7 @@ async function eventFlagsOf({ redis }: Opened): Promise<string[]> {
   return flags.split('').sort();
 }
 
-async function expectExpiryEvents(opened: Opened): Promise<void> {
+export async function expectExpiryEvents(opened: Opened): Promise<void> {
   expect(await eventFlagsOf(opened)).toEqual(['E', 'x']);
   const subscriber = opened.redis.duplicate();
   try {
@@ -172,7 +162,7 @@ async function expectExpiryEvents(opened: Opened): Promise<void> {
 }
 
 /** Backups of 0.6 have neither the setting of keyspace events nor retained pages. */
-async function expectOmissions(opened: Opened): Promise<void> {
+export async function expectOmissions(opened: Opened): Promise<void> {
   expect(await eventFlagsOf(opened)).toEqual([]);
   expect(await opened.redis.exists('retained/reverted')).toBe(0);
 }
@@ -191,7 +181,7 @@ async function revertDeletedList(bench: Bench): Promise<void> {
   }
 }
 
-async function restoreFromSeries(...flags: string[]): Promise<Opened> {
+export async function restoreFromSeries(...flags: string[]): Promise<Opened> {
   const bench = testBench();
   const opened = await start(bench);
   extract(`${COMMIT}-series`, bench.directory('.'));
@@ -202,41 +192,13 @@ async function restoreFromSeries(...flags: string[]): Promise<Opened> {
   return opened;
 }
 
-it('opens the directories, with their history, retained pages, event setting and backup record', async () => {
-  const bench = unpackDirectories(COMMIT, 25_400);
+export async function openAfterRevert(): Promise<Opened> {
+  const bench = unpackDirectories(COMMIT);
   await revertDeletedList(bench);
-  const opened = await start(bench);
-  await expectKeys(opened);
-  await expectSmallValues(opened);
-  await expectHistoryAndCursor(opened);
-  await expectRedisData(opened);
-  await expectLongString(opened);
-  await expectLongField(opened);
-  expect(await opened.redis.lrange('retained/reverted', 0, -1)).toEqual(MEMBERS);
-  expect(await opened.redis.rpush('retained/reverted', 'new')).toBe(MEMBERS.length + 1);
-  await expectBackupRecord(opened);
-  await expectExpiryEvents(opened);
-  expect(await opened.client.verify()).toMatchObject({ differing: 0 });
-});
+  return start(bench);
+}
 
-it('restores the backup', async () => {
-  const opened = await restoreBackup(COMMIT);
-  await expectKeys(opened);
-  await expectSmallValues(opened);
-  await expectRedisData(opened);
-  await expectLongString(opened);
-  await expectOmissions(opened);
-});
-
-it('restores the last of the encrypted backups', async () => {
-  const opened = await restoreFromSeries();
-  await expectSmallKeys(opened);
-  await expectRedisData(opened);
-  await expectOmissions(opened);
-});
-
-it('restores the encrypted backup before a time', async () => {
-  const opened = await restoreFromSeries('--before', BETWEEN_BACKUPS);
-  await expectSmallKeys(opened);
-  expect(await opened.client.count()).toBe(2700);
-});
+export async function expectRevertedList({ redis }: Opened): Promise<void> {
+  expect(await redis.lrange('retained/reverted', 0, -1)).toEqual(MEMBERS);
+  expect(await redis.rpush('retained/reverted', 'new')).toBe(MEMBERS.length + 1);
+}

@@ -7,7 +7,7 @@ import type { Client } from '@kvorum/client';
 import { describe, expect, vi } from 'vitest';
 import { sampleOf } from '@kvorum/test-support/sample';
 import type { Contents } from '@kvorum/test-support/fixture';
-import { extract, fixturePath, hex, unpack } from '@kvorum/test-support/fixture';
+import { extract, hex, unpack } from '@kvorum/test-support/fixture';
 import { Damage } from '../../../server/src/tools/salvage/damage.ts';
 import { replay } from '../../../server/src/tools/salvage/replay.ts';
 import { Survivor } from '../../../server/src/tools/salvage/survivor.ts';
@@ -345,74 +345,3 @@ it.concurrent("resolves a fixture's open transaction parts, and a watch groups i
   };
   expect(valuesOf(await served(at('.'), { prepare }))).toEqual(valuesOf(expected));
 });
-
-describe.concurrent('the data of release bef07cfe', () => {
-  const TTL_KEYS = ['ttl/1', 'ttl/2', '{t}/ttl'];
-
-  function expectedValues(counter: number): Map<string, string> {
-    const values = new Map<string, string>();
-    for (let i = 0; i < 3000; i += 1) {
-      const key = [`k${i}`, `{u${i % 7}}/${i}`, Uint8Array.of(255, 0, i >> 8, i & 255)][i % 3] ?? '';
-      if (i % 10 !== 0) values.set(hex(Buffer.from(key)), hex(Uint8Array.of(0, 254, i >> 8, i & 255)));
-    }
-    const texts = {
-      'ttl/1': 'one',
-      'ttl/2': 'two',
-      '{t}/ttl': 'three',
-      '{t}/note': 'txn',
-      '{t}/counter': `${counter}`,
-    };
-    for (const [key, text] of Object.entries(texts)) values.set(hex(Buffer.from(key)), hex(Buffer.from(text)));
-    return values;
-  }
-
-  async function expectTtls(client: Client): Promise<void> {
-    for (const key of TTL_KEYS) expect(((await client.ttl(key))?.expiresInMs ?? 0) / YEAR_MS).toBeCloseTo(1);
-  }
-
-  it('opens whole after replica moves and a kill, and finalizes', async ({ cwd, at }) => {
-    extract('bef07cfe-killed', cwd);
-    for (const place of [0, 1, 2, 3]) renameSync(path.join(cwd, `d2500${place}`), at(`n${place + 1}`));
-    const prepare = async (client: Client): Promise<void> => {
-      expect(await client.verify()).toMatchObject({ keys: 2705, differing: 0 });
-      expect(readFileSync(at('n4/FORMAT'), 'utf8')).toBe('11\n');
-      expect(await client.cluster.finalize()).toEqual({ clusterVersion: 9, changed: true });
-      await expectTtls(client);
-    };
-    expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expectedValues(42));
-  });
-
-  it('restores whole from a backup', { tags: 'release' }, async ({ at }) => {
-    const prepare = async (client: Client): Promise<void> => {
-      expect(await client.restore(() => createReadStream(fixturePath('bef07cfe.backup')), { restartTtls: true })).toBe(
-        2705,
-      );
-      await expectTtls(client);
-    };
-    expect(valuesOf(await served(at('.'), { prepare }))).toEqual(expectedValues(41));
-  });
-});
-
-it.concurrent.for(['directories', 'backup'])(
-  'opens the %s of release 6a8b7657',
-  { tags: 'release' },
-  async (source, { cwd, at }) => {
-    if (source === 'directories') {
-      extract('6a8b7657-killed', cwd);
-      for (const place of [0, 1, 2]) renameSync(path.join(cwd, `d2510${place}`), at(`n${place + 1}`));
-    }
-    const prepare = async (client: Client): Promise<void> => {
-      if (source === 'backup')
-        await client.restore(() => createReadStream(fixturePath('6a8b7657.backup')), { restartTtls: true });
-      else expect(await client.cluster.finalize()).toEqual({ clusterVersion: 9, changed: true });
-    };
-    const values = valuesOf(await served(at('.'), { prepare }));
-    for (let i = 0; i < 3000; i += 1) {
-      const key = [`k${i}`, `{u${i % 7}}/${i}`, Uint8Array.of(255, 0, i >> 8, i & 255)][i % 3] ?? '';
-      const value = i % 10 === 0 ? undefined : hex(Uint8Array.of(0, 254, i >> 8, i & 255));
-      expect(values.get(hex(Buffer.from(key)))).toBe(value);
-    }
-    for (let i = 0; i < 40; i += 1)
-      expect(values.get(hex(Buffer.from(`large/${i}`)))).toBe(hex(Buffer.alloc(3000 + i * 1000, `${i},`)));
-  },
-);

@@ -1,21 +1,11 @@
-/**
- * Real servers open what release 0.7 stored: its directories after a kill, its backup, and a directory of `open`. No
- * check calls `reindex()`, because an upgrade must not need it.
- */
-import { Readable } from 'node:stream';
+/** What release 0.7 stored. No check calls `reindex()`, because an upgrade must not need it. */
 import type { Client, Namespace } from '@kvorum/client';
 import { richJson } from '@kvorum/client';
-import { Queue } from 'bullmq';
-import { Redis } from 'ioredis';
-import { open } from 'kvorum/local';
-import { expect, it } from 'vitest';
-import { extract } from '@kvorum/test-support/fixture';
-import { testBench } from '@kvorum/test-support/servers/bench';
-import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { expect } from 'vitest';
 import { entriesOf, eventually, verified } from '@kvorum/test-support/indexes';
-import { expectSmallKeys, openDirectories, range, restoreBackup } from '../process/support/release-fixtures.ts';
+import type { Opened } from '../support/release-fixtures.ts';
+import { keysOf, range } from '../support/release-fixtures.ts';
 
-const COMMIT = 'f463d76b';
 const DAY_MS = 86_400_000;
 const TTL_MS = 3650 * DAY_MS;
 
@@ -27,12 +17,6 @@ const VALUES_BY_TYPE = {
   date: [-DAY_MS, -1, 0, 1, 1000, 1e12, 4e12].map((ms) => new Date(ms)),
   flag: [false, true],
 };
-
-async function keysOf(entries): Promise<string[]> {
-  return Readable.from(await entries)
-    .map(({ key }) => key)
-    .toArray();
-}
 
 function usersOf(db: Namespace) {
   return db.bucket('users', {
@@ -65,7 +49,7 @@ async function expectUsers(db: Namespace, prefix: string): Promise<void> {
 }
 
 /** The earlier checks have started the migration. After it, the indexes follow a writer that lacks them. */
-async function expectMigration(client: Client): Promise<void> {
+export async function expectMigration({ client }: Opened): Promise<void> {
   for (const db of [client, client.namespace('shop/')]) {
     const users = usersOf(db);
     await verified(client, users);
@@ -98,41 +82,10 @@ async function expectTtls(client: Client): Promise<void> {
   }
 }
 
-async function expectData({ client, redis }: { client: Client; redis: Redis }): Promise<void> {
+export async function expectData({ client, redis }: Opened): Promise<void> {
   await expectUsers(client, 'u');
   await expectUsers(client.namespace('shop/'), 's');
   await expectEveryType(client);
   await expectTtls(client);
   expect(await redis.geodist('towns', 'lund', 'malmo', 'km')).toBe('16.1541');
 }
-
-it('opens the directories', async () => {
-  const opened = await openDirectories(COMMIT, 25_500);
-  await expectSmallKeys(opened);
-  await expectData(opened);
-  expect(await opened.client.verify()).toMatchObject({ differing: 0 });
-  await opened.client.cluster.finalize();
-  await expectMigration(opened.client);
-});
-
-it('restores the backup', async () => {
-  const opened = await restoreBackup(COMMIT);
-  await expectSmallKeys(opened);
-  await expectData(opened);
-  await expectMigration(opened.client);
-});
-
-it('opens the directory of open(), with its waiting jobs', async () => {
-  const bench = testBench();
-  extract(`${COMMIT}-folder`, bench.directory('.'));
-  await using client = await open(bench.directory('folder'), { redis: true, timeoutMs: WAIT_MS_MAX });
-  const redis = new Redis(client.redisUrl, { retryStrategy: () => null });
-  try {
-    await expectData({ client, redis });
-    await expectMigration(client);
-    const waiting = await new Queue('mail', { connection: redis }).getWaiting();
-    expect(waiting.map(({ data }) => data.to).sort()).toEqual(range(5, (i) => `user${i}`));
-  } finally {
-    redis.disconnect();
-  }
-});
