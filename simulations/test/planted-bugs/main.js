@@ -36,7 +36,7 @@ const methods = [
     run: bySimulation,
     isSampled: true,
   },
-  { method: 'named test', mutants: bugs.filter(({ test }) => test), run: byTest },
+  { method: 'named test', mutants: bugs.filter(({ test }) => test), run: byTest, isSampled: true },
   { method: 'known-bad input', mutants: checkerMutants, run: byKnownBad },
   { method: 'exhaustive search', mutants: searchedBugs, run: byExhaustiveSearch, isSampled: true },
 ];
@@ -47,7 +47,7 @@ const command = new Command('mutants')
   .option('--check', 'only verify that the mutants apply to the code')
   .option('--all', 'include the mutants that need a long search')
   .addOption(
-    new Option('--sample [turn]', `search for one mutant in ${TURNS}; the turn defaults to that of the commit`)
+    new Option('--sample [turn]', `try one mutant in ${TURNS}; the turn defaults to that of the commit`)
       .argParser(positive)
       .conflicts('all'),
   )

@@ -1,6 +1,7 @@
 /**
- * The rotating sample of the release check. The mutants that need a search are dealt out to `TURNS` turns, and the
- * number of commits selects the turn. So a commit always has the same sample, and `TURNS` commits in a row cover all.
+ * The rotating sample of the release check. The mutants that need a search or a test are dealt out to `TURNS` turns,
+ * and the number of commits selects the turn. So a commit always has the same sample, and `TURNS` commits in a row
+ * cover all.
  *
  * A change of timing makes seeds stale. If a short search finds no new seed, the mutant is deferred to a longer one,
  * and the sample still passes. It fails if over a quarter of the simulated mutants are deferred, because it then
