@@ -77,7 +77,11 @@ it('a rate limiter on three gateways is exact and shares commits', { timeout: 12
   expect(commits / calls).toBeLessThan(COMMITS_PER_CALL_MAX);
 });
 
-const rounds = seedsUpTo(2 * ROUNDS).map((round) => ({ round, mode: round % 2 === 1 ? 'even' : 'single' }));
+// faults.ci.test.ts runs the same clients through the same kills with even leaders.
+const rounds = completeOr(seedsUpTo(2 * ROUNDS), [2]).map((round) => ({
+  round,
+  mode: round % 2 === 1 ? 'even' : 'single',
+}));
 
 it.each(rounds)(
   'records correct histories under kills, $mode, round $round',
