@@ -3,11 +3,15 @@ import { fileURLToPath } from 'node:url';
 import { defaultExclude, defineConfig } from 'vitest/config';
 import { bundleThreads } from './scripts/bundle/threads.js';
 import CpuBudget from './simulations/test/tiers/cpu-budget.ts';
+import { restingTests } from './simulations/test/tiers/resting-tests.ts';
 import { tierOfRun } from './test-support/tier.ts';
 
 const tier = tierOfRun();
 const name = tier === 'ci' ? '*.ci.test.ts' : '*.test.ts';
 const laterTiers = tier === 'quick' ? ['**/*.{ci,release}.test.ts'] : [];
+/** Whether this is `npm test` without a filter. */
+const isWholeQuickTier = tier === 'quick' && process.argv.at(-1) === 'run';
+const resting = isWholeQuickTier ? restingTests(fileURLToPath(new URL('.', import.meta.url))) : [];
 const filesIn = (folders: string): string[] => [`{packages/*,simulations}/test/${folders}/${name}`];
 
 // Workspace packages are tested from source, found by an export condition of their own.
@@ -53,9 +57,10 @@ await bundleThreads();
 const shared = {
   pool: 'forks',
   isolate: false,
-  exclude: [...defaultExclude, ...laterTiers],
+  exclude: [...defaultExclude, ...laterTiers, ...resting],
   // One more than the cores of a small machine, because some tests wait.
   maxWorkers: 3,
+  sequence: { groupOrder: 2 },
   // For a machine that is busy with other work: what takes long there is no failure.
   testTimeout: 400_000,
   hookTimeout: 300_000,
@@ -78,15 +83,16 @@ const projects = [
   },
   // These run alone, after the others: they saturate the processors, and their calls have deadlines. `kvorum local`
   // also belongs here, because it gives each server a session, and Linux shares the processors out by session.
-  { name: 'exclusive', include: filesIn('exclusive'), maxWorkers: 1, sequence: { groupOrder: 1 }, ...nativeSource },
+  { name: 'exclusive', include: filesIn('exclusive'), maxWorkers: 1, sequence: { groupOrder: 3 }, ...nativeSource },
 ];
 
 /** These download packages, and build earlier releases or pack this one. They load compiled code, as users do. */
 const downloading = [
-  // The first test that needs a release waits for its build.
-  { name: 'upgrade', include: filesIn('upgrade'), maxWorkers: 2, testTimeout: 900_000, sequence: { groupOrder: 2 } },
+  // The first test that needs a release waits for its build. These run first, because the build leaves a processor to
+  // the other steps of CI.
+  { name: 'upgrade', include: filesIn('upgrade'), maxWorkers: 2, testTimeout: 900_000, sequence: { groupOrder: 1 } },
   // Packing writes into the checkout.
-  { name: 'install', include: filesIn('install/**'), maxWorkers: 1, sequence: { groupOrder: 3 } },
+  { name: 'install', include: filesIn('install/**'), maxWorkers: 1, sequence: { groupOrder: 4 } },
 ];
 const forDownloads = { env: NODE_EXTRA_CA_CERTS === undefined ? {} : { NODE_EXTRA_CA_CERTS }, hookTimeout: 900_000 };
 

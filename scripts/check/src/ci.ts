@@ -2,7 +2,7 @@
  * `npm run check`: the one list of what CI checks. CI passes `--after-tests`, because it runs the README's test command
  * itself.
  *
- * The steps after `npm test` run in three lanes. A step's output is printed in one piece, and a failed step does not
+ * The steps after `npm test` run in four lanes. A step's output is printed in one piece, and a failed step does not
  * stop the others.
  */
 import { constants } from 'node:os';
@@ -29,12 +29,10 @@ const SCENARIOS = [
   'power-3',
 ].join();
 
-/** The steps that start real servers, which have timeouts. */
-const WITH_SERVERS: readonly Step[] = [
-  { name: 'tests of CI', script: ['test:ci'] },
-  // With this variable, each of the step's many processes would parse all root certificates.
-  { name: 'API', script: ['check:api'], env: { NODE_EXTRA_CA_CERTS: undefined } },
-];
+/** The first of two lanes that start real servers, which have timeouts. */
+const TESTS: readonly Step[] = [{ name: 'tests of CI', script: ['test:ci'] }];
+/** With this variable, each of the step's many processes would parse all root certificates. */
+const API: readonly Step[] = [{ name: 'API', script: ['check:api'], env: { NODE_EXTRA_CA_CERTS: undefined } }];
 /** The first of two lanes that only compute. They run at low priority, so they cannot starve the servers. */
 const LINTING: readonly Step[] = [{ name: 'lint', script: ['lint:code'], env: LARGE_YOUNG_GENERATION }];
 const COMPUTING: readonly Step[] = [
@@ -65,7 +63,7 @@ async function check(isAfterTests: boolean): Promise<boolean> {
   if (results.every(({ passed }) => passed)) {
     if (!isAfterTests) await runLane([{ name: 'quick tests', script: ['test'] }]);
     const { PRIORITY_LOW } = constants.priority;
-    await Promise.all([runLane(WITH_SERVERS), runLane(LINTING, PRIORITY_LOW), runLane(COMPUTING, PRIORITY_LOW)]);
+    await Promise.all([runLane(TESTS), runLane(API), runLane(LINTING, PRIORITY_LOW), runLane(COMPUTING, PRIORITY_LOW)]);
   }
   // A CI service may show only the end of the output.
   print(results.map(summaryOf).join('\n'));

@@ -1,6 +1,10 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { isCompleteRun, tierOfRun } from '@kvorum/test-support/tier';
 import CpuBudget, { REFERENCE_MS } from './cpu-budget.ts';
+import { restingTests } from './resting-tests.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 
@@ -13,6 +17,31 @@ it('takes complete lists only if COMPLETE is 1', () => {
   expect(['1', '0', ''].map(isCompleteRun)).toEqual([true, false, false]);
   expect(() => isCompleteRun('yes')).toThrow('COMPLETE takes 1 or 0, not "yes"');
 });
+
+it.runIf(spawnSync('git', ['--version']).status === 0)(
+  "leaves out the lab's tests only if git shows no recent change to its code",
+  () => {
+    const cwd = temporaryDirectory();
+    const git = (...args: string[]) => execFileSync('git', args, { cwd, stdio: 'ignore' });
+    const settings = ['user.name=a', 'user.email=a@example.com', 'commit.gpgsign=false'].flatMap((each) => [
+      '-c',
+      each,
+    ]);
+    const commit = () => git(...settings, 'commit', '--allow-empty', '-m', 'a');
+    git('init');
+    commit();
+    expect(restingTests(cwd)).toEqual([]);
+    for (let count = 0; count < 20; count += 1) commit();
+    writeFileSync(`${cwd}/other.txt`, '');
+    expect(restingTests(cwd)).toContain('simulations/*/lab/**');
+    mkdirSync(`${cwd}/simulations/src/lab`, { recursive: true });
+    writeFileSync(`${cwd}/simulations/src/lab/main.ts`, '');
+    expect(restingTests(cwd)).toEqual([]);
+    git('add', '.');
+    commit();
+    expect(restingTests(cwd)).toEqual([]);
+  },
+);
 
 it.each([
   { cpuMs: 9000, slowness: 1, ci: 'true', isNamed: false, exitCode: undefined },

@@ -175,16 +175,20 @@ it.concurrent.for([
   },
 );
 
-it.concurrent('keeps the credit in directories of format 11, and counts the downtime since', async ({ at }) => {
-  const expected = unpack('format-11-downtime', at('.'));
-  const prepare = async (client: Client): Promise<void> => {
-    // The fixture holds ten days, and the years since count as thirty.
-    expect(((await client.ttl('downtime/100'))?.expiresInMs ?? 0) / DAY_MS).toBeCloseTo(60, 1);
-    expect(await client.namespace('downtime/').leases.list()).toMatchObject([{ ttlMs: DAY_MS }]);
-  };
-  expect(await served(at('.'), { prepare })).toEqual(expected);
-  expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('11\n');
-});
+it.concurrent(
+  'keeps the credit in directories of format 11, and counts the downtime since',
+  { tags: 'release' },
+  async ({ at }) => {
+    const expected = unpack('format-11-downtime', at('.'));
+    const prepare = async (client: Client): Promise<void> => {
+      // The fixture holds ten days, and the years since count as thirty.
+      expect(((await client.ttl('downtime/100'))?.expiresInMs ?? 0) / DAY_MS).toBeCloseTo(60, 1);
+      expect(await client.namespace('downtime/').leases.list()).toMatchObject([{ ttlMs: DAY_MS }]);
+    };
+    expect(await served(at('.'), { prepare })).toEqual(expected);
+    expect(readFileSync(at('n1/FORMAT'), 'utf8')).toBe('11\n');
+  },
+);
 
 it.concurrent('refuses clients until the restore in directories of format 12 is finished', async ({ at }) => {
   extract('format-12-restoring', at('.'));
@@ -214,8 +218,9 @@ it.concurrent('keeps the lost time and the purge in directories of format 12', a
   expect(await served(at('.'), { prepare })).toEqual(expected);
 });
 
-it.concurrent.for(sampleOf(['directories', 'salvage', 'backup'], 2))(
+it.concurrent.for(['directories', 'salvage', 'backup'])(
   'finds the unsettled records in the %s of format 11',
+  { tags: 'release' },
   async (source, { at, cwd }) => {
     extract('format-11-indexes', source === 'directories' ? at('.') : cwd);
     const file = path.join(cwd, source);
@@ -242,7 +247,7 @@ it.concurrent.for(sampleOf(['directories', 'salvage', 'backup'], 2))(
   },
 );
 
-it.concurrent('restores a backup of format 1', async ({ at }) => {
+it.concurrent('restores a backup of format 1', { tags: 'release' }, async ({ at }) => {
   const expected = unpack('format-4', at('.'));
   const found = await served(at('new'), { prepare: (client) => client.restore(() => createReadStream(at('backup'))) });
   expect(valuesOf(found)).toEqual(valuesOf(expected));
@@ -257,27 +262,31 @@ describe.concurrent('the fixture with TTLs, leases and locks', () => {
     expect(await client.ttl(`${name}/cleared`)).toMatchObject({ expiresInMs: undefined });
   }
 
-  it.for(sampleOf([7, 5], 2))('opens in format %i, and its leases and locks go on working', async (format, { at }) => {
-    const expected = unpack(`format-${format}-coordination`, at('.'));
-    const recorded = JSON.parse(readFileSync(at('coordination.json'), 'utf8')) as {
-      name: string;
-      lease: string;
-      token: number;
-      claim: string;
-    }[];
-    expect(recorded).toHaveLength(2);
-    const prepare = async (client: Client): Promise<void> => {
-      for (const { name, lease, token, claim } of recorded) {
-        await expectTtls(client, name);
-        expect(await client.leases.get(lease)).toMatchObject({ keyCount: 12 });
-        await client.leases.revoke(lease);
-        expect(await client.mutex(name).state()).toMatchObject({ holders: [{ token, text: 'first' }], waiting: 1 });
-        await client.leases.revoke(claim);
-        expect(await client.election(name).leader()).toMatchObject({ text: 'second' });
-      }
-    };
-    expect(await served(at('.'), { prepare })).toEqual(withoutLeased(expected));
-  });
+  it.for([7, 5])(
+    'opens in format %i, and its leases and locks go on working',
+    { tags: 'release' },
+    async (format, { at }) => {
+      const expected = unpack(`format-${format}-coordination`, at('.'));
+      const recorded = JSON.parse(readFileSync(at('coordination.json'), 'utf8')) as {
+        name: string;
+        lease: string;
+        token: number;
+        claim: string;
+      }[];
+      expect(recorded).toHaveLength(2);
+      const prepare = async (client: Client): Promise<void> => {
+        for (const { name, lease, token, claim } of recorded) {
+          await expectTtls(client, name);
+          expect(await client.leases.get(lease)).toMatchObject({ keyCount: 12 });
+          await client.leases.revoke(lease);
+          expect(await client.mutex(name).state()).toMatchObject({ holders: [{ token, text: 'first' }], waiting: 1 });
+          await client.leases.revoke(claim);
+          expect(await client.election(name).leader()).toMatchObject({ text: 'second' });
+        }
+      };
+      expect(await served(at('.'), { prepare })).toEqual(withoutLeased(expected));
+    },
+  );
 
   it('has a backup of format 2, which restores', { tags: 'release' }, async ({ at }) => {
     const expected = unpack('format-5-coordination', at('.'));

@@ -7,7 +7,7 @@ import { sampleOf } from '@kvorum/test-support/sample';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
-import { expectSmallKeys } from '../process/support/release-fixtures.ts';
+import { expectSmallKeys } from './support/release-fixtures.ts';
 
 const COMMITS = ['b16603c', 'bef07cfe', '6a8b7657', '3d80a38d', '61d75fd2', 'b1ecd312'];
 

@@ -6,7 +6,7 @@ import { expect } from 'vitest';
 import { unpack } from '@kvorum/test-support/fixture';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { outputOf, Release } from '@kvorum/test-support/servers/release';
-import { it, served, valuesOf } from '../process/support/stored-cluster.ts';
+import { it, served, valuesOf } from './support/stored-cluster.ts';
 
 const FIXTURE = 'format-11-split';
 const YEAR_MS = 365 * 24 * 60 * 60 * 1000;
