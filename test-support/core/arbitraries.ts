@@ -7,6 +7,7 @@ import type {
   GroupReply,
   GroupRequest,
   Layout,
+  Query,
   Served,
 } from '../../packages/common/src/index.ts';
 import type {
@@ -79,6 +80,16 @@ function tagged<const Type extends string, Fields>(
   return fc.record(fields).map((values) => ({ type, ...(values as Fields) }));
 }
 
+/** A generator of the fields of each member of a union. The build fails if one is missing. */
+type FieldsByType<Union extends { readonly type: string }> = {
+  readonly [Each in Union as Each['type']]: fc.Arbitrary<Omit<Each, 'type'>>;
+};
+
+function anyOf<Union extends { readonly type: string }>(table: FieldsByType<Union>): fc.Arbitrary<Union> {
+  const entries = Object.entries(table as Record<string, fc.Arbitrary<object>>);
+  return fc.oneof(...entries.map(([type, fields]) => fields.map((values) => ({ type, ...values }) as Union)));
+}
+
 const expiry = fc.oneof(
   tagged('none', {}),
   tagged('keep', {}),
@@ -88,6 +99,7 @@ const expiry = fc.oneof(
   tagged('unix-deadline', { ttlMs: uint, unixMs: uint }),
   tagged('lease', { lease: uint }),
 );
+const none = fc.constant(undefined);
 const yes = fc.constant(true as const);
 const coverage = { marker: bytes, entries: few(bytes) };
 const orphan = { key: bytes, marker: bytes, entry: bytes };
@@ -183,94 +195,107 @@ const verdict = tagged('verdict', {
 const owners = fc.record({ checks: few(fc.nat(1)), operations: few(fc.nat(1)) });
 
 const shareKind = optional(fc.constantFrom('netted' as const, 'part' as const));
-const plainCommand: fc.Arbitrary<Command> = fc.oneof(
-  fc.record({ type: fc.constant('put' as const), key: bytes, value: bytes }),
-  fc.record({ type: fc.constant('cas' as const), key: bytes, expected, next: bytes }),
-  fc.record({ type: fc.constant('cas-version' as const), key: bytes, expectedVersion: uint, next: bytes }),
-  fc.record({ type: fc.constant('delete' as const), key: bytes }),
-  fc.record({ type: fc.constant('add' as const), key: bytes, delta: int64 }),
-  { arbitrary: tagged('atomic', steps), weight: 3 },
-  tagged('distributed', steps),
-  tagged('distributed', { ...steps, yields: fc.constant(true as const) }),
-  tagged('prepare', { ...steps, home: dataGroup, base: uint, ageMs: optional(fc.nat()), kind: shareKind }),
-  tagged('part', { ...steps, number: uint }),
-  tagged('end-parts', { key: bytes, count: uint }),
-  tagged('decide-parts', {
+type PlainCommand = Exclude<Command, { type: 'idempotent' }>;
+const commandFields: FieldsByType<PlainCommand> = {
+  put: fc.record({ key: bytes, value: bytes }),
+  cas: fc.record({ key: bytes, expected, next: bytes }),
+  'cas-version': fc.record({ key: bytes, expectedVersion: uint, next: bytes }),
+  delete: fc.record({ key: bytes }),
+  add: fc.record({ key: bytes, delta: int64 }),
+  atomic: fc.record(steps),
+  distributed: fc.oneof(fc.record(steps), fc.record({ ...steps, yields: fc.constant(true as const) })),
+  prepare: fc.record({ ...steps, home: dataGroup, base: uint, ageMs: optional(fc.nat()), kind: shareKind }),
+  part: fc.record({ ...steps, number: uint }),
+  'end-parts': fc.record({ key: bytes, count: uint }),
+  'decide-parts': fc.record({
     key: bytes,
     base: uint,
     timeMs: fc.nat(),
     intents: few(fc.record({ group: dataGroup, revision: uint })),
   }),
-  tagged('decide', { ...steps, base: uint, others: verdict, owners, otherKeys: optional(few(bytes)) }),
-  tagged('finish', { key: bytes, ...fates }),
-  tagged('resolve', {
+  decide: fc.record({ ...steps, base: uint, others: verdict, owners, otherKeys: optional(few(bytes)) }),
+  finish: fc.oneof(
+    fc.record({ key: bytes, ...fates }),
+    fc.record({
+      key: bytes,
+      ...fates,
+      decisions: few(fc.record({ revision: uint, decidedAt: uint, timeMs: fc.nat() })),
+    }),
+  ),
+  resolve: fc.record({
     key: bytes,
     group: dataGroup,
     kind: shareKind,
     intents: few(fc.record({ revision: uint, base: uint })),
   }),
-  tagged('forget', { key: bytes, group: dataGroup, revisions: few(uint) }),
-  tagged('delete-range', { key: bytes, end: expected }),
-  tagged('lease-grant', { key: bytes, lease: uint, ttlMs: uint, remainingMs: uint }),
-  tagged('lease-link', { key: bytes, lease: uint, part: optional(part) }),
-  tagged('lease-renew', { key: bytes, leases: few(uint) }),
-  tagged('lease-revoke', { key: bytes, lease: uint }),
-  tagged('lease-break', { key: bytes, lease: uint }),
-  tagged('lease-list', { key: bytes, after: uint }),
-  tagged('index-register', { key: bytes, verifies: optional(uint) }),
-  tagged('index-unregister', { key: bytes, upTo: optional(uint) }),
-  tagged('index-clean', { key: bytes }),
-  tagged('purge-names', { key: bytes, segment: uint, offsets: fc.array(uint, { maxLength: 3 }) }),
-  tagged('purge', { key: bytes, end: optional(bytes) }),
-  tagged('reserve', {
-    key: bytes,
-    reads: fc.array(bytes, { maxLength: 3 }),
-    writes: fc.array(bytes, { maxLength: 3 }),
-  }),
-  tagged('reserve', {
-    key: bytes,
-    reads: fc.constant([]),
-    writes: fc.array(bytes, { maxLength: 3 }),
-    prolongs: fc.constant(true as const),
-  }),
-  tagged('record-backup', {
+  forget: fc.record({ key: bytes, group: dataGroup, revisions: few(uint) }),
+  'delete-range': fc.record({ key: bytes, end: expected }),
+  'lease-grant': fc.record({ key: bytes, lease: uint, ttlMs: uint, remainingMs: uint }),
+  'lease-link': fc.record({ key: bytes, lease: uint, part: optional(part) }),
+  'lease-renew': fc.record({ key: bytes, leases: few(uint) }),
+  'lease-revoke': fc.record({ key: bytes, lease: uint }),
+  'lease-break': fc.record({ key: bytes, lease: uint }),
+  'lease-list': fc.record({ key: bytes, after: uint }),
+  'index-register': fc.record({ key: bytes, verifies: optional(uint) }),
+  'index-unregister': fc.record({ key: bytes, upTo: optional(uint) }),
+  'index-clean': fc.record({ key: bytes }),
+  'purge-names': fc.record({ key: bytes, segment: uint, offsets: fc.array(uint, { maxLength: 3 }) }),
+  purge: fc.record({ key: bytes, end: optional(bytes) }),
+  reserve: fc.oneof(
+    fc.record({
+      key: bytes,
+      reads: fc.array(bytes, { maxLength: 3 }),
+      writes: fc.array(bytes, { maxLength: 3 }),
+    }),
+    fc.record({
+      key: bytes,
+      reads: fc.constant([]),
+      writes: fc.array(bytes, { maxLength: 3 }),
+      prolongs: fc.constant(true as const),
+    }),
+  ),
+  'record-backup': fc.record({
     key: bytes,
     ageMs: fc.option(uint, { nil: undefined }),
     everyMs: fc.option(uint, { nil: undefined }),
   }),
-  tagged('history-hold', { key: bytes, end: expected, id: uint, isHeld: fc.boolean() }),
-  tagged('finish', {
-    key: bytes,
-    ...fates,
-    decisions: few(fc.record({ revision: uint, decidedAt: uint, timeMs: fc.nat() })),
-  }),
-  tagged('history-set', {
-    key: bytes,
-    purges: fc.boolean(),
-    prefixes: optional(few(bytes)),
-    isDetailed: fc.constant(true),
-    excluded: optional(few(bytes)),
-  }),
-  tagged('history-set', {
-    key: bytes,
-    purges: fc.boolean(),
-    isEnabled: optional(fc.boolean()),
-    ageMs: optional(uint),
-    bytes: optional(uint),
-    prefixes: optional(few(bytes)),
-  }),
-  tagged('lock', { key: bytes, lease: uint, ttlMs: uint, permits: uint, value: bytes, waits: fc.boolean() }),
-  tagged('lock', {
-    key: bytes,
-    lease: uint,
-    ttlMs: uint,
-    permits: uint,
-    value: bytes,
-    waits: fc.boolean(),
-    label: fc.string(),
-  }),
-  tagged('fence', { key: bytes, after: uint, force: fc.boolean() }),
-);
+  'history-hold': fc.record({ key: bytes, end: expected, id: uint, isHeld: fc.boolean() }),
+  'history-set': fc.oneof(
+    fc.record({
+      key: bytes,
+      purges: fc.boolean(),
+      isEnabled: none,
+      ageMs: none,
+      bytes: none,
+      prefixes: optional(few(bytes)),
+      isDetailed: fc.constant(true),
+      excluded: optional(few(bytes)),
+    }),
+    fc.record({
+      key: bytes,
+      purges: fc.boolean(),
+      isEnabled: optional(fc.boolean()),
+      ageMs: optional(uint),
+      bytes: optional(uint),
+      prefixes: optional(few(bytes)),
+    }),
+  ),
+  lock: fc.oneof(
+    fc.record({ key: bytes, lease: uint, ttlMs: uint, permits: uint, value: bytes, waits: fc.boolean() }),
+    fc.record({
+      key: bytes,
+      lease: uint,
+      ttlMs: uint,
+      permits: uint,
+      value: bytes,
+      waits: fc.boolean(),
+      label: fc.string(),
+    }),
+  ),
+  fence: fc.record({ key: bytes, after: uint, force: fc.boolean() }),
+};
+/** Transactions are more frequent, because their steps have many kinds. */
+const plainCommand = fc.oneof({ arbitrary: anyOf<PlainCommand>(commandFields), weight: 8 }, tagged('atomic', steps));
 
 const digest = fc.uint8Array({ minLength: 16, maxLength: 16 });
 const isWrappable = (each: Command): each is WrappedCommand =>
@@ -283,48 +308,52 @@ export const command: fc.Arbitrary<Command> = fc.oneof({ arbitrary: plainCommand
 
 const policy = { isEnabled: fc.boolean(), ageMs: uint, bytes: uint, prefixes: few(bytes), retainedBytes: uint };
 
-export const commandResult: fc.Arbitrary<CommandResult> = fc.oneof(
-  fc.record({ type: fc.constant('written' as const), version: uint }),
-  fc.record({ type: fc.constant('mismatch' as const), version: uint, value: expected }),
-  fc.record({ type: fc.constant('deleted' as const), version: uint, existed: fc.boolean() }),
-  fc.record({ type: fc.constant('added' as const), version: uint, value: int64 }),
-  ...outcomes,
-  verdict,
-  tagged('settled', fates),
-  tagged('reserved', { state: fc.constantFrom('granted' as const, 'waiting' as const, 'ended' as const) }),
-  fc.oneof(
-    tagged('history-policy', policy),
-    tagged('history-policy', { ...policy, excluded: few(bytes), heldForMs: uint }),
-  ),
-  tagged('range-deleted', { count: uint, next: expected }),
-  tagged('lease', leaseStatus),
-  tagged('renewed', { leases: few(optional(fc.record({ grantedAt: uint, parts: few(part) }))) }),
-  tagged('revoked', { existed: fc.boolean(), parts: few(part) }),
-  tagged('leases', { leases: few(fc.record(leaseStatus)), next: optional(uint) }),
-  tagged('acquired', { token: uint, lease: uint }),
-  tagged('claim', { token: uint, isHeld: fc.boolean() }),
-  tagged('index-registered', { state: indexState }),
-  tagged('fenced', { version: uint }),
-);
+const resultFields: FieldsByType<CommandResult> = {
+  written: fc.record({ version: uint }),
+  mismatch: fc.record({ version: uint, value: expected }),
+  deleted: fc.record({ version: uint, existed: fc.boolean() }),
+  added: fc.record({ version: uint, value: int64 }),
+  failed: outcomes[0],
+  committed: outcomes[1],
+  rejected: outcomes[2],
+  verdict: verdict,
+  settled: fc.record(fates),
+  reserved: fc.record({ state: fc.constantFrom('granted' as const, 'waiting' as const, 'ended' as const) }),
+  'history-policy': fc.oneof(fc.record(policy), fc.record({ ...policy, excluded: few(bytes), heldForMs: uint })),
+  'range-deleted': fc.record({ count: uint, next: expected }),
+  lease: fc.record(leaseStatus),
+  renewed: fc.record({ leases: few(optional(fc.record({ grantedAt: uint, parts: few(part) }))) }),
+  revoked: fc.record({ existed: fc.boolean(), parts: few(part) }),
+  leases: fc.record({ leases: few(fc.record(leaseStatus)), next: optional(uint) }),
+  acquired: fc.record({ token: uint, lease: uint }),
+  claim: fc.record({ token: uint, isHeld: fc.boolean() }),
+  'index-registered': fc.record({ state: indexState }),
+  fenced: fc.record({ version: uint }),
+};
+export const commandResult = anyOf<CommandResult>(resultFields);
 
-const query = fc.oneof(
-  fc.array(bytes, { minLength: 1, maxLength: 5 }).map((keys) => encodeGets(keys)),
-  fc.record({ type: fc.constant('get' as const), key: bytes }),
-  tagged('ttl', { key: bytes }),
-  tagged('removals', { key: bytes }),
-  tagged('usage', {
+const queryFields: FieldsByType<Query> = {
+  get: fc.record({ key: bytes }),
+  ttl: fc.record({ key: bytes }),
+  removals: fc.record({ key: bytes }),
+  usage: fc.record({
     key: bytes,
     end: expected,
     offset: uint,
     separators: fc.array(fc.uint8Array({ maxLength: 4 }), { maxLength: 3 }),
   }),
-  tagged('quota-use', { key: bytes, epoch: uint, isExact: fc.boolean(), intent: fc.option(uint, { nil: undefined }) }),
-  tagged('record', { key: bytes }),
-  tagged('index-marks', { key: bytes, after: uint }),
-  tagged('index-entry', entryQuery),
-  tagged('index-entries', { ...entryQuery, end: bytes, reverse: fc.boolean(), keysMax: uint }),
-  tagged('index-list', { key: bytes }),
-  tagged('history', {
+  'quota-use': fc.record({
+    key: bytes,
+    epoch: uint,
+    isExact: fc.boolean(),
+    intent: fc.option(uint, { nil: undefined }),
+  }),
+  record: fc.record({ key: bytes }),
+  'index-marks': fc.record({ key: bytes, after: uint }),
+  'index-entry': fc.record(entryQuery),
+  'index-entries': fc.record({ ...entryQuery, end: bytes, reverse: fc.boolean(), keysMax: uint }),
+  'index-list': fc.record({ key: bytes }),
+  history: fc.record({
     key: bytes,
     end: expected,
     before: optional(position),
@@ -334,17 +363,26 @@ const query = fc.oneof(
     isDetailed: optional(fc.constant(true)),
     heir: optional(fc.integer({ min: 1, max: 1024 })),
   }),
-  tagged('lock-state', { key: bytes, token: uint }),
-  tagged('lock-list', { key: bytes, end: expected, locksMax: uint }),
-  fc.record({
-    type: fc.constant('scan' as const),
+  'lock-state': fc.record({ key: bytes, token: uint }),
+  'lock-list': fc.record({ key: bytes, end: expected, locksMax: uint }),
+  scan: fc.record({
     key: bytes,
     end: expected,
     reverse: fc.boolean(),
     detail: fc.constantFrom('values' as const, 'keys' as const, 'count' as const, 'ttl-count' as const),
     keysMax: uint,
   }),
+};
+const query = fc.oneof(
+  { arbitrary: anyOf<Query>(queryFields), weight: 15 },
+  fc.array(bytes, { minLength: 1, maxLength: 5 }).map((keys) => encodeGets(keys)),
 );
+
+/** The types that `command`, `commandResult` and the queries of `groupRequest` have. */
+export const generatedTypes = {
+  operations: ['idempotent', ...Object.keys(commandFields), ...Object.keys(queryFields)],
+  results: Object.keys(resultFields),
+};
 
 export const groupRequest: fc.Arbitrary<GroupRequest> = fc.oneof(
   fc.record({ type: fc.constant('open-session' as const), group }),

@@ -4,6 +4,7 @@ import {
   command,
   commandResult,
   fixed,
+  generatedTypes,
   groupReply,
   groupRequest,
   layout,
@@ -72,11 +73,9 @@ describe('requests', () => {
     fc.assert(property, { ...everyKind, examples: [[[{ id: 1, body: { type: 'group', forward: false, request } }]]] });
     const expected = [
       'access cancel check-in clients credit group layout snapshot status create enforce fetch backup restore replace list revoke',
-      'execute local-read open-session read revision get gets scan ttl lock-state lock-list removals history record usage quota-use',
-      'add cas cas-version delete put atomic delete-range lock fence lease-grant lease-link lease-list lease-renew lease-revoke lease-break',
-      'version exists value touch expire none keep initial-ttl past-deadline unix-deadline lease idempotent',
-      'distributed prepare decide finish resolve forget history-set history-hold purge reserve part end-parts decide-parts',
-      'purge-names record-backup index-register index-unregister index-clean index-marks index-entry index-entries index-list',
+      'execute local-read open-session read revision gets',
+      ...generatedTypes.operations,
+      'version exists value touch expire none keep initial-ttl past-deadline unix-deadline lease',
       'absent-or-value index orphan unlisted cover mark unmark delete-entry drop-orphan relist-orphan',
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
@@ -188,9 +187,10 @@ describe('replies', () => {
     fc.assert(property, { ...everyKind, examples: [[[{ id: 1, body }]]] });
     const expected = [
       'access token-table token-set token-merge session results value values refused layout status clients snapshot checked-in revision page ttl lock-state lock-list removals history record usage quota-use',
-      'index-marks index-entries index-list index-registered',
+      'index-marks index-entries index-list',
       'forming member spare elsewhere rejected not-yet',
-      'written mismatch deleted added failed acquired committed touched range-deleted lease renewed revoked leases claim fenced verdict settled history-policy reserved put delete expired',
+      'touched put delete expired',
+      ...generatedTypes.results,
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });

@@ -1,7 +1,6 @@
 /**
  * One plausible message of every type, built from a node's present state so that it passes the checks of ballot,
- * position and epoch. Stateless. The tables are keyed by type, so a new type of message does not compile without a
- * sample.
+ * position and epoch. Stateless.
  */
 import type {
   AccessRequest,
@@ -9,28 +8,23 @@ import type {
   ClusterChange,
   Command,
   Expiry,
+  GetBlock,
   GroupId,
   GroupRequest,
   Layout,
   LeaseId,
   NodeId,
+  Query,
   RequestBody,
   TransactionCheck,
   TransactionOperation,
   WatchTarget,
 } from '@kvorum/common';
-import {
-  ANY_PAGE,
-  drawLeaseId,
-  encodeCommands,
-  encodeGets,
-  encodeRestoreMarker,
-  encodeUtf8,
-  groupOfKey,
-  NO_KEY,
-} from '@kvorum/common';
+import { drawLeaseId, encodeCommands, encodeRestoreMarker, encodeUtf8, groupOfKey } from '@kvorum/common';
 import type { Ballot, ChainMessage, Entry } from '@kvorum/consensus';
 import { chainCodec, ZERO_BALLOT } from '@kvorum/consensus';
+import type { Samples } from '@kvorum/test-support/core/command-samples';
+import { commandSamples, entry, marker, querySamples, record } from '@kvorum/test-support/core/command-samples';
 import { at } from '@kvorum/test-support/core/memory-cluster';
 import { encodeStopSign } from '../../../consensus/src/reconfiguration/stop-sign.ts';
 import { tableChange } from '../../src/core/node/access/replicated-table.ts';
@@ -40,10 +34,6 @@ import { encodeBatch } from '../../src/core/index.ts';
 import { layoutChange } from '../../src/core/layout/replicated-layout.ts';
 import type { Mutator } from './mutator.ts';
 import { codecOf } from './mutator.ts';
-
-type Samples<Message extends { type: string }> = {
-  readonly [Type in Message['type']]: () => Omit<Message & { type: Type }, 'type'>;
-};
 
 export const messageCodec = codecOf<ChainMessage>(chainCodec.readMessage, (writer, message) =>
   chainCodec.writeMessage(writer, message),
@@ -79,9 +69,6 @@ function keyOf({ mutator, layout, group }: Target): Uint8Array {
   const own = keys.filter((key) => groupOfKey(layout, key) === group);
   return own.length === 0 ? encodeUtf8(mutator.pick(['layout', 'tokens'])) : mutator.pick(own);
 }
-
-const marker = encodeUtf8('users#index#umail,');
-const [record, entry] = [encodeUtf8('users/7'), encodeUtf8('users#index#umail,a')];
 
 /** A transaction on one record and its entry, which may be in different groups. */
 function indexTransaction(target: Target): Omit<AtomicCommand, 'type'> {
@@ -138,7 +125,7 @@ function transaction(target: Target, key: Uint8Array, lease: LeaseId): Omit<Atom
 
 function command(target: Target): Command {
   const { mutator, markerVersion: expectedVersion } = target;
-  const [key, value] = [keyOf(target), encodeUtf8('7')];
+  const key = keyOf(target);
   if (mutator.oneIn(4)) {
     const restored = mutator.pick([0, Number.MAX_SAFE_INTEGER]);
     const next = encodeRestoreMarker({ digest: 'd', clusterId: 'c', madeMs: 1, keys: 1, restored, resumable: true });
@@ -148,83 +135,12 @@ function command(target: Target): Command {
   const lease = drawLeaseId({ nextUint32: () => mutator.pick([1, 2]) }, Math.max(1, target.group));
   const group = 1 + (target.group % (target.layout.groups.length - 1));
   const revision = Math.max(1, target.node.group(target.group)?.applied?.revision ?? 0);
-  return oneOf<Command>(target, {
-    put: () => ({ key, value }),
-    cas: () => ({ key, expected: value, next: value }),
-    'cas-version': () => ({ key, expectedVersion, next: value }),
-    delete: () => ({ key }),
-    add: () => ({ key, delta: 1n }),
-    atomic: () => transaction(target, key, lease),
-    distributed: () => ({ ...transaction(target, keyOf({ ...target, group }), lease), key }),
-    prepare: () => ({
-      ...transaction(target, key, lease),
-      home: group,
-      base: revision,
-      ageMs: mutator.pick([undefined, 1]),
-      kind: mutator.pick([undefined, 'netted', 'part'] as const),
-    }),
-    part: () => ({ ...transaction(target, key, lease), number: mutator.pick([0, 1]) }),
-    'end-parts': () => ({ key, count: mutator.pick([0, 1]) }),
-    'decide-parts': () => ({ key: NO_KEY, base: revision, timeMs: 1, intents: [{ group, revision }] }),
-    decide: () => ({
-      ...transaction(target, key, lease),
-      base: revision,
-      others: {
-        type: 'verdict',
-        outcome: { type: 'committed', version: 0, results: [{ type: 'written', version: revision }] },
-        intents: [{ group, revision }],
-      },
-      owners: { checks: [0], operations: [0, 1, 0] },
-    }),
-    finish: () => ({
-      key: NO_KEY,
-      commit: [revision],
-      abort: [revision - 1],
-      decisions: [{ revision, decidedAt: 1, timeMs: 1 }],
-    }),
-    resolve: () => ({
-      key: NO_KEY,
-      group,
-      kind: mutator.pick([undefined, 'part'] as const),
-      intents: [{ revision, base: revision }],
-    }),
-    forget: () => ({ key: NO_KEY, group, revisions: [revision] }),
-    'delete-range': () => ({ key, end: undefined }),
-    'lease-grant': () => ({ key: NO_KEY, lease, ttlMs: 1000, remainingMs: 500 }),
-    'lease-link': () => ({
-      key: NO_KEY,
-      lease,
-      part: { group: mutator.pick([1, 2]), grantedAt: mutator.pick([1, 2]) },
-    }),
-    'lease-renew': () => ({ key: NO_KEY, leases: [lease, lease] }),
-    'lease-revoke': () => ({ key: NO_KEY, lease }),
-    'lease-break': () => ({ key: NO_KEY, lease }),
-    'history-set': () => ({ key: NO_KEY, purges: false, isEnabled: true, ageMs: 1000, bytes: 1000, prefixes: [key] }),
-    'history-hold': () => ({ key, end: undefined, id: 1, isHeld: mutator.oneIn(2) }),
-    'record-backup': () => ({ key: NO_KEY, ageMs: mutator.pick([undefined, 5]), everyMs: 1000 }),
-    'index-register': () => ({ key: marker, verifies: mutator.pick([undefined, revision]) }),
-    'index-unregister': () => ({ key: marker, upTo: mutator.pick([undefined, 1]) }),
-    'index-clean': () => ({ key: NO_KEY }),
-    'purge-names': () => ({ key: NO_KEY, segment: mutator.pick([0, 1]), offsets: [0, 12] }),
-    purge: () => ({ key, end: undefined }),
-    reserve: () => ({ key, reads: [key], writes: [key], prolongs: mutator.pick([undefined, true] as const) }),
-    'lease-list': () => ({ key: NO_KEY, after: 0 }),
-    lock: () => ({
-      key,
-      lease,
-      ttlMs: 1000,
-      permits: mutator.pick([1, 2]),
-      value,
-      waits: mutator.oneIn(2),
-      label: mutator.pick([undefined, 'host']),
-    }),
-    fence: () => ({ key: NO_KEY, after: 1, force: mutator.oneIn(2) }),
-    idempotent: () => {
-      const digest = (): Uint8Array => new Uint8Array(16).fill(mutator.pick([1, 2]));
-      const command = { type: 'put', key, value } as const;
-      return { key, idempotency: { key: digest(), fingerprint: digest() }, command };
-    },
-  });
+  const steps = () => transaction(target, key, lease);
+  const otherSteps = () => transaction(target, keyOf({ ...target, group }), lease);
+  return oneOf<Command>(
+    target,
+    commandSamples({ mutator, key, expectedVersion, lease, group, revision, steps, otherSteps }),
+  );
 }
 
 function execution(target: Target) {
@@ -238,33 +154,7 @@ export function write(target: Target): GroupRequest {
 
 function groupRequest(target: Target): GroupRequest {
   const { mutator, group } = target;
-  const key = keyOf(target);
-  const query = mutator.pick([
-    { type: 'get', key } as const,
-    encodeGets([key, key]),
-    { ...ANY_PAGE, end: key },
-    { type: 'ttl', key } as const,
-    { type: 'removals', key } as const,
-    { type: 'usage', key, end: undefined, offset: 1, separators: [Uint8Array.of(47)] } as const,
-    { type: 'quota-use', key: NO_KEY, epoch: 0, isExact: true } as const,
-    { type: 'record', key } as const,
-    { type: 'index-marks', key: marker, after: 0 } as const,
-    { type: 'index-entry', key: entry, marker, detail: 'records', marksAfter: 0 } as const,
-    { type: 'index-entries', key: marker, end: entry, marker, detail: 'listed', reverse: false, keysMax: 2 } as const,
-    { type: 'index-list', key: NO_KEY } as const,
-    {
-      type: 'history',
-      key: NO_KEY,
-      end: key,
-      before: { segment: 1, offset: 9 },
-      sinceWallMs: 0,
-      version: 1,
-      changesMax: 2,
-      isDetailed: mutator.pick([true, undefined] as const),
-    } as const,
-    { type: 'lock-state', key, token: 1 } as const,
-    { type: 'lock-list', key: NO_KEY, end: key, locksMax: 2 } as const,
-  ]);
+  const query = oneOf<Query | GetBlock>(target, querySamples(mutator, keyOf(target)));
   return oneOf<GroupRequest>(target, {
     'open-session': () => ({ group }),
     execute: () => ({ group, ...execution(target) }),

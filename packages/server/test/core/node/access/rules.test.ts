@@ -2,30 +2,31 @@
 import type {
   AccessRequest,
   ClusterChange,
-  Command,
   Credential,
-  GetBlock,
-  LeaseCommand,
-  Query,
   RequestBody,
   TransactionCheck,
   TransactionOperation,
-  WrappedCommand,
 } from '@kvorum/common';
-import {
-  allOperationTypes,
-  ANY_PAGE,
-  encodeGets,
-  keysWith,
-  mapKeyToBytes,
-  NO_EXPIRY,
-  NO_KEY,
-  withIdempotency,
-} from '@kvorum/common';
-import type { TwoPhaseCommand } from '@kvorum/common/internal';
+import { ANY_PAGE, keysWith, mapKeyToBytes, NO_EXPIRY } from '@kvorum/common';
 import { definitionOf, hiddenKinds } from '@kvorum/common/internal';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import {
+  ADMINS,
+  ALL_READERS,
+  ALL_WRITERS,
+  allowedKey,
+  commands,
+  groupWide,
+  INSIDE,
+  MARKERS,
+  once,
+  OUTSIDE,
+  PREFIXES,
+  queries,
+  READERS,
+  WRITERS,
+} from '@kvorum/test-support/core/command-rights';
 import { runsOf } from '@kvorum/test-support/sample';
 import type { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { at, NODE_CERTIFICATE } from '@kvorum/test-support/core/memory-cluster';
@@ -46,58 +47,17 @@ import {
   toGroup,
   token,
 } from '@kvorum/test-support/core/secured-cluster';
-import { add, b, cas, casVersion, historyOf, put, remove, setHistory } from '@kvorum/test-support/core/values';
+import { b, put } from '@kvorum/test-support/core/values';
 import { hasKey, hasRange } from '../../../../src/core/state/token-prefixes.ts';
 import { isWithin } from '../../../../src/core/node/access/rules.ts';
 
-const ADMINS = ['node', 'admin'];
-const ALL_WRITERS = [...ADMINS, 'writer'];
-const WRITERS = [...ALL_WRITERS, 'app-writer'];
-const ALL_READERS = [...ALL_WRITERS, 'reader'];
-const READERS = [...ALL_READERS, 'app-writer', 'app-reader'];
 const VALID = [...READERS, 'monitor'];
 const INVALID = ['none', 'unknown', 'expired', 'revoked'];
 
-const PREFIXES = [b('app/'), b('etc')];
-const INSIDE = ['app/', 'app/k', 'etcd'];
-const OUTSIDE = ['app', 'app.', 'app0', 'App/k', 'xapp/', 'et', ''];
+const [value, expiry] = [b('1'), NO_EXPIRY];
 
 /** A name, the request, and who may send it. */
 type Row = readonly [string, RequestBody, readonly string[]];
-
-const [LEASE, value, expiry] = [1024, b('1'), NO_EXPIRY];
-const allowedKey = b('app/a');
-
-const digest = new Uint8Array(16);
-const once = (command: WrappedCommand): Command => withIdempotency(command, { key: digest, fingerprint: digest });
-
-type GroupWide =
-  | 'delete-range'
-  | 'fence'
-  | 'decide-parts'
-  | LeaseCommand['type']
-  | Exclude<TwoPhaseCommand['type'], 'distributed'>;
-
-const commands: Record<Exclude<Command['type'], GroupWide>, (key: string) => Command> = {
-  put: (key) => put(key, '1'),
-  cas: (key) => cas(key, undefined, '1'),
-  'cas-version': (key) => casVersion(key, 0, ''),
-  delete: remove,
-  add: (key) => add(key, 1n),
-  atomic: (key) => ({ type: 'atomic', key: b(key), checks: [], operations: [] }),
-  distributed: (key) => ({ type: 'distributed', key: b(key), checks: [], operations: [] }),
-  part: (key) => ({
-    type: 'part',
-    key: allowedKey,
-    number: 1,
-    checks: [],
-    operations: [{ type: 'delete', key: b(key) }],
-  }),
-  'end-parts': (key) => ({ type: 'end-parts', key: b(key), count: 1 }),
-  lock: (key) => ({ type: 'lock', key: b(key), lease: LEASE, ttlMs: 1000, permits: 1, value, waits: true }),
-  reserve: (key) => ({ type: 'reserve', key: b(INSIDE[0] as string), reads: [b(key)], writes: [] }),
-  idempotent: (key) => once({ type: 'put', key: b(key), value }),
-};
 
 const checks: Record<TransactionCheck['type'], (key: Uint8Array) => TransactionCheck> = {
   version: (key) => ({ type: 'version', key, version: 0 }),
@@ -148,15 +108,6 @@ function transactionRows(kind: 'atomic' | 'distributed', key: string): Row[] {
   ];
 }
 
-const share = { key: allowedKey, base: 0, checks: [], operations: [] };
-const others = { type: 'verdict', outcome: { type: 'committed', version: 0, results: [] }, intents: [] } as const;
-
-/** The marker of an index of a bucket within the prefixes, and of one whose records alone are within them. */
-const MARKERS = [
-  [b('app/users#index#umail,'), WRITERS, READERS],
-  [b('app#index#umail,'), ALL_WRITERS, ALL_READERS],
-] as const;
-
 /** Each step's own key is allowed, so only the index that it names can forbid it. */
 const indexSteps = MARKERS.flatMap(([marker, allowed]) => {
   const named = { key: allowedKey, marker, entry: marker, record: allowedKey, entries: [], since: 0, sequence: 1 };
@@ -167,46 +118,6 @@ const indexSteps = MARKERS.flatMap(([marker, allowed]) => {
     ...[put, ...types.map((type) => ({ type, ...named }))].map((step) => ({ checks: [], operations: [step] })),
   ].map((steps) => [once({ type: 'atomic', key: allowedKey, ...steps }), allowed] as const);
 });
-
-const groupWide: Record<GroupWide, (readonly [Command, readonly string[]])[]> = {
-  // Validation then refuses these six from every client.
-  'decide-parts': [[{ type: 'decide-parts', key: NO_KEY, base: 0, timeMs: 0, intents: [] }, ALL_WRITERS]],
-  prepare: [[{ type: 'prepare', ...share, home: 1, ageMs: 0 }, ALL_WRITERS]],
-  decide: [[{ type: 'decide', ...share, others, owners: { checks: [], operations: [] } }, ALL_WRITERS]],
-  finish: [[{ type: 'finish', key: NO_KEY, commit: [], abort: [] }, ALL_WRITERS]],
-  resolve: [[{ type: 'resolve', key: NO_KEY, group: 1, intents: [] }, ALL_WRITERS]],
-  forget: [[{ type: 'forget', key: NO_KEY, group: 1, revisions: [] }, ALL_WRITERS]],
-  'delete-range': [
-    [{ type: 'delete-range', key: b('app/'), end: b('app0') }, WRITERS],
-    [{ type: 'delete-range', key: b('app/'), end: b('app0\0') }, ALL_WRITERS],
-    [{ type: 'delete-range', key: b('app/'), end: undefined }, ALL_WRITERS],
-    [{ type: 'delete-range', key: b('app'), end: b('app0') }, ALL_WRITERS],
-  ],
-  'lease-grant': [
-    [{ type: 'lease-grant', key: NO_KEY, lease: LEASE, ttlMs: 1000, remainingMs: 1000 }, WRITERS],
-    [once({ type: 'lease-grant', key: NO_KEY, lease: LEASE, ttlMs: 1000, remainingMs: 1000 }), WRITERS],
-  ],
-  'lease-link': [[{ type: 'lease-link', key: NO_KEY, lease: LEASE, part: undefined }, WRITERS]],
-  'lease-renew': [[{ type: 'lease-renew', key: NO_KEY, leases: [LEASE] }, WRITERS]],
-  'lease-revoke': [[{ type: 'lease-revoke', key: NO_KEY, lease: LEASE }, WRITERS]],
-  'history-hold': [
-    [{ type: 'history-hold', key: b('app/'), end: b('app0'), id: 1, isHeld: true }, WRITERS],
-    [{ type: 'history-hold', key: b('app/'), end: undefined, id: 1, isHeld: true }, ALL_WRITERS],
-  ],
-  'record-backup': [[{ type: 'record-backup', key: NO_KEY, ageMs: 0, everyMs: 0 }, ALL_WRITERS]],
-  'index-register': MARKERS.map(([key, allowed]) => [{ type: 'index-register', key }, allowed]),
-  'index-unregister': MARKERS.map(([key, allowed]) => [{ type: 'index-unregister', key }, allowed]),
-  'index-clean': [[{ type: 'index-clean', key: NO_KEY }, ALL_WRITERS]],
-  'history-set': [[setHistory({}), ADMINS]],
-  purge: [[{ type: 'purge', key: b('app/a'), end: b('app/b') }, ADMINS]],
-  'purge-names': [[{ type: 'purge-names', key: NO_KEY, segment: 0, offsets: [0] }, ADMINS]],
-  'lease-break': [[{ type: 'lease-break', key: NO_KEY, lease: LEASE }, ADMINS]],
-  'lease-list': [[{ type: 'lease-list', key: NO_KEY, after: 0 }, WRITERS]],
-  fence: [
-    [{ type: 'fence', key: NO_KEY, after: 0, force: false }, ALL_WRITERS],
-    [{ type: 'fence', key: NO_KEY, after: 0, force: true }, ADMINS],
-  ],
-};
 
 const groupWideWrites = [...Object.values(groupWide), indexSteps]
   .flat()
@@ -225,83 +136,6 @@ const writes = Object.entries(commands).flatMap(([type, command]) =>
     ];
   }),
 );
-
-function scan(start: string, end: string | undefined, allowed: readonly string[]) {
-  const query = { ...ANY_PAGE, key: b(start), end: end === undefined ? undefined : b(end) };
-  return [false, true].map(
-    (reverse) => [`scan "${start}" to "${end}", reverse ${reverse}`, { ...query, reverse }, allowed] as const,
-  );
-}
-
-const queries: Record<(Query | GetBlock)['type'], (readonly [string, Query | GetBlock, readonly string[]])[]> = {
-  get: [...INSIDE, ...OUTSIDE].map((key) => [`get "${key}"`, get(key), INSIDE.includes(key) ? READERS : ALL_READERS]),
-  ttl: ['etcd', 'app.'].map((key) => [
-    `ttl "${key}"`,
-    { type: 'ttl', key: b(key) },
-    INSIDE.includes(key) ? READERS : ALL_READERS,
-  ]),
-  'lock-state': ['etcd', 'app.'].map((key) => [
-    `lock-state "${key}"`,
-    { type: 'lock-state', key: b(key), token: 0 },
-    INSIDE.includes(key) ? READERS : ALL_READERS,
-  ]),
-  record: ['etcd', 'app.'].map((key) => [
-    `record "${key}"`,
-    { type: 'record', key: b(key) },
-    INSIDE.includes(key) ? READERS : ALL_READERS,
-  ]),
-  usage: [
-    ['the usage of a prefix', { type: 'usage', key: b('app/'), end: b('app0'), offset: 0, separators: [] }, READERS],
-    ['the usage past a prefix', { type: 'usage', key: b('app/'), offset: 0, separators: [] }, ALL_READERS],
-  ],
-  'index-marks': MARKERS.map(([key, , allowed], place) => [
-    `marks ${place}`,
-    { type: 'index-marks', key, after: 0 },
-    allowed,
-  ]),
-  'index-entry': MARKERS.map(([marker, , allowed], place) => [
-    `index entry ${place}`,
-    { type: 'index-entry', key: allowedKey, marker, detail: 'records' },
-    allowed,
-  ]),
-  'index-entries': MARKERS.map(([marker, , allowed], place) => [
-    `index entries ${place}`,
-    { type: 'index-entries', key: marker, end: marker, marker, detail: 'records', reverse: false, keysMax: 1 },
-    allowed,
-  ]),
-  'index-list': [['all indexes', { type: 'index-list', key: allowedKey }, ALL_READERS]],
-  'quota-use': [['the use of the quotas', { type: 'quota-use', key: NO_KEY, epoch: 0, isExact: true }, READERS]],
-  removals: ['etcd', 'app.'].map((key) => [
-    `removals "${key}"`,
-    { type: 'removals', key: b(key) },
-    INSIDE.includes(key) ? READERS : ALL_READERS,
-  ]),
-  history: [
-    ['the history of a prefix', historyOf('app/', 'app0'), READERS],
-    ['the history past a prefix', historyOf('app/'), ALL_READERS],
-    ['the history before a prefix', historyOf('', 'app0'), ALL_READERS],
-  ],
-  'lock-list': [
-    ['locks in a prefix', { type: 'lock-list', key: b('app/'), end: b('app0'), locksMax: 1 }, READERS],
-    ['locks past a prefix', { type: 'lock-list', key: b('app/'), end: undefined, locksMax: 1 }, ALL_READERS],
-    ['locks before a prefix', { type: 'lock-list', key: NO_KEY, end: b('app0'), locksMax: 1 }, ALL_READERS],
-  ],
-  gets: [...INSIDE, ...OUTSIDE].map((key) => [
-    `get "${key}" in a batch`,
-    encodeGets([b('app/a'), b(key), b('etc')]),
-    INSIDE.includes(key) ? READERS : ALL_READERS,
-  ]),
-  scan: [
-    ...scan('app/', 'app0', READERS),
-    ...scan('app/a', 'app/b', READERS),
-    ...scan('', '', READERS),
-    ...scan('app', 'app0', ALL_READERS),
-    ...scan('app/', 'app0\0', ALL_READERS),
-    ...scan('app/', undefined, ALL_READERS),
-    ...scan('app/', 'etd', ALL_READERS),
-    ...scan('', undefined, ALL_READERS),
-  ],
-};
 
 const reads = Object.values(queries)
   .flat()
@@ -408,12 +242,6 @@ function decisions(caller: Caller): Record<string, string> {
     }),
   );
 }
-
-it('the test cases of this file cover every command and query type', () => {
-  expect(new Set(Object.keys({ ...commands, ...groupWide, ...queries }))).toEqual(
-    new Set([...allOperationTypes, 'gets']),
-  );
-});
 
 describe('a secured node', () => {
   let cluster: MemoryCluster;
