@@ -53,5 +53,6 @@ function itemsOrFailure(start: () => unknown): AsyncIterator<unknown> {
 }
 
 async function* failing(error: unknown): AsyncGenerator<never> {
-  yield await Promise.reject(error as Error);
+  // oxlint-disable-next-line typescript/prefer-promise-reject-errors -- it passes on what was thrown
+  yield await Promise.reject(error);
 }

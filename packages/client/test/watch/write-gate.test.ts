@@ -33,7 +33,7 @@ it('a transaction waits for a new watch in a group other than its home', () => {
   const operations = [1, 2].map((group) => ({ type: 'delete', key: keyIn(group) }) as const);
   const command: Command = { type: 'atomic', key: keyIn(1), checks: [], operations };
 
-  const release = core.watches.gate.hold(2, clock.monotonicMs());
+  const release = core.watches.gate.addBarrier(2, clock.monotonicMs());
   core.submit(command, 5000, () => undefined);
   clock.advance(100);
   expect(groupRequests).toBe(0);

@@ -25,8 +25,8 @@ export class Shutdown {
   readonly #keepAlive: KeepAlive | undefined;
   readonly #parent: Shutdown | undefined;
   readonly #hooks = new Set<CloseHook>();
-  /** Each cancels one way in which the grace period can end. */
-  readonly #limits: (() => void)[] = [];
+  /** Functions that cancel the grace timer and the parent's close hook. */
+  readonly #cancelGrace: (() => void)[] = [];
   #isClosing = false;
   #isForced = false;
   #closed: Promise<void> | undefined;
@@ -78,15 +78,15 @@ export class Shutdown {
   }
 
   #limitGrace(graceMs = defaultClientTimings.closeGraceMs): void {
-    this.#limits.push(this.#clock.setTimer(graceMs, () => this.#endGrace()));
+    this.#cancelGrace.push(this.#clock.setTimer(graceMs, () => this.#endGrace()));
     // The close of the client stops the clock.
-    if (this.#parent !== undefined) this.#limits.push(this.#parent.onClose((isForced) => this.close(0, isForced)));
+    if (this.#parent !== undefined) this.#cancelGrace.push(this.#parent.onClose((isForced) => this.close(0, isForced)));
   }
 
   #endGrace(): void {
     if (this.#isClosing) return;
     this.#isClosing = true;
-    for (const cancel of this.#limits.splice(0)) cancel();
+    for (const cancel of this.#cancelGrace.splice(0)) cancel();
     // A hook may remove a later one.
     const running = [...this.#hooks].flatMap((hook) => (this.#hooks.has(hook) ? (hook(this.#isForced) ?? []) : []));
     if (running.length === 0) this.#finish();

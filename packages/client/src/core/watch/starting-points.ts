@@ -1,7 +1,7 @@
 /**
  * Finds a starting point for the subscriptions that are queued or slow to start, when writes wait for them at the write
  * gate. One linearizable read serves all that were created before it: its revision covers every earlier write, and none
- * that the gate holds.
+ * that waits at the gate.
  *
  * State: the read in flight of each group.
  */

@@ -70,7 +70,7 @@ export class Watches {
       onReady: () => this.#shared.mergeSoon(),
       holdWrites: (group) => {
         this.#wake();
-        return this.gate.hold(group, startMs);
+        return this.gate.addBarrier(group, startMs);
       },
       onClosed: () => {
         this.#awaitingLayout.delete(watcher);
