@@ -32,9 +32,8 @@ export function partitionSource<Position, Item>(
 type Rank = string | number;
 
 interface Cursor<Item> extends SourcePage<Item> {
+  readonly ranks: readonly Rank[];
   place: number;
-  /** The rank of the item at `place`, once it has been compared. */
-  rank: Rank | undefined;
 }
 
 export class Merge<Item> {
@@ -46,7 +45,7 @@ export class Merge<Item> {
   constructor(sources: readonly Source<Item>[], rankOf: (item: Item) => Rank, isDescending = false) {
     this.#rankOf = rankOf;
     this.#isDescending = isDescending;
-    this.#cursors = sources.map((rest) => cursorAt({ items: [], rest }));
+    this.#cursors = sources.map((rest) => ({ items: [], rest, ranks: [], place: 0 }));
   }
 
   /** The next item of each source that has any left. It is valid after a `fill`. */
@@ -57,7 +56,8 @@ export class Merge<Item> {
   /** Reads until every source has an item or has ended. Returns false if all have ended. */
   async fill(): Promise<boolean> {
     // A page may be empty although others follow it.
-    while (this.#cursors.some(isSpent)) this.#cursors = (await Promise.all(this.#cursors.map(refill))).flat();
+    while (this.#cursors.some(isSpent))
+      this.#cursors = (await Promise.all(this.#cursors.map((cursor) => this.#refill(cursor)))).flat();
     return this.#cursors.length > 0;
   }
 
@@ -72,14 +72,22 @@ export class Merge<Item> {
     return this.#cursors.filter((cursor) => !this.#isBefore(first, cursor)).map(advance);
   }
 
-  #first(): Cursor<Item> {
-    return this.#cursors.reduce((first, cursor) => (this.#isBefore(cursor, first) ? cursor : first));
+  async #refill(cursor: Cursor<Item>): Promise<Cursor<Item>[]> {
+    if (!isSpent(cursor)) return [cursor];
+    const pages = (await cursor.rest?.()) ?? [];
+    return pages.map(({ items, rest }) => ({ items, rest, ranks: items.map(this.#rankOf), place: 0 }));
   }
 
-  #isBefore(a: Cursor<Item>, b: Cursor<Item>): boolean {
-    a.rank ??= this.#rankOf(headOf(a));
-    b.rank ??= this.#rankOf(headOf(b));
-    return this.#isDescending ? a.rank > b.rank : a.rank < b.rank;
+  #first(): Cursor<Item> {
+    let first = this.#cursors[0] as Cursor<Item>;
+    for (const cursor of this.#cursors) if (this.#isBefore(cursor, first)) first = cursor;
+    return first;
+  }
+
+  #isBefore(one: Cursor<Item>, other: Cursor<Item>): boolean {
+    const a = one.ranks[one.place] as Rank;
+    const b = other.ranks[other.place] as Rank;
+    return this.#isDescending ? a > b : a < b;
   }
 }
 
@@ -90,19 +98,9 @@ function headOf<Item>({ items, place }: Cursor<Item>): Item {
 function advance<Item>(cursor: Cursor<Item>): Item {
   const head = headOf(cursor);
   cursor.place += 1;
-  cursor.rank = undefined;
   return head;
-}
-
-function cursorAt<Item>({ items, rest }: SourcePage<Item>): Cursor<Item> {
-  return { items, rest, place: 0, rank: undefined };
 }
 
 function isSpent({ items, place }: Cursor<unknown>): boolean {
   return place === items.length;
-}
-
-async function refill<Item>(cursor: Cursor<Item>): Promise<Cursor<Item>[]> {
-  if (!isSpent(cursor)) return [cursor];
-  return (await cursor.rest?.())?.map(cursorAt) ?? [];
 }
