@@ -22,7 +22,7 @@ import type { BackupEntry } from './backup-file.ts';
 import { ALL_ATTACHMENTS_SAVED, ALL_GROUPS, encodeBlock } from './backup-file.ts';
 import type { BackupFacts, BackupKind } from './check-backup.ts';
 import { retryAsync, runProcedure, systemHost, toPromise } from '../calls/boundary/bridge.ts';
-import type { ExportSettings, Part } from './export-group.ts';
+import type { ExportBlock, ExportSettings } from './export-group.ts';
 import { exportGroup, exportRetries } from './export-group.ts';
 import { exportSnapshot } from './export-snapshot.ts';
 import type { ReadValue } from '../attachments/missing-pages.ts';
@@ -116,7 +116,7 @@ interface SectionSettings extends Settings {
   readonly elapsedMs: () => number;
 }
 
-/** What a finished backup holds and lacks. */
+/** What a finished backup contains and lacks. */
 interface Taken {
   readonly userKeys: number;
   readonly isDuringRestore: boolean;
@@ -267,12 +267,12 @@ function groupSection(
   settings: SectionSettings,
   pages: MissingPages,
 ): Blocks<Counts> {
-  const read = async function* (): AsyncGenerator<Part, void, undefined> {
+  const read = async function* (): AsyncGenerator<ExportBlock, void, undefined> {
     const ofAttempt = new MissingPages();
-    for await (const part of exportGroup(core, partition, settings)) {
-      if (part.type === 'entries')
-        for (const { key, value } of part.entries.filter(isWorthSaving)) ofAttempt.add(key, value);
-      yield part;
+    for await (const block of exportGroup(core, partition, settings)) {
+      if (block.type === 'entries')
+        for (const { key, value } of block.entries.filter(isWorthSaving)) ofAttempt.add(key, value);
+      yield block;
     }
     pages.addAll(ofAttempt);
   };
@@ -282,7 +282,7 @@ function groupSection(
 /** Starts a new section for each attempt. Returns the counts of the complete one. */
 async function* section(
   group: GroupId,
-  read: (attempt: number) => AsyncIterable<Part | MarksBlock>,
+  read: (attempt: number) => AsyncIterable<ExportBlock | MarksBlock>,
   policy: RetryPolicy,
   { signal, onProgress, notices, restoreProbe, elapsedMs }: SectionSettings,
 ): Blocks<Counts> {
@@ -295,15 +295,15 @@ async function* section(
       yield encodeBlock({ type: 'group', group });
       // The section's instant comes after this, so no deadline moves to a later time.
       const delayMs = elapsedMs();
-      for await (const part of restoreProbe.around(read(attempt))) {
+      for await (const block of restoreProbe.around(read(attempt))) {
         notices.onProgress();
-        if (part.type === 'marks') {
-          yield encodeBlock(part);
+        if (block.type === 'marks') {
+          yield encodeBlock(block);
           continue;
         }
-        revision = Math.max(revision, part.revision);
-        if (part.type === 'entries') {
-          const entries = part.entries.filter(isWorthSaving).map((entry) => withLongerTtl(entry, delayMs));
+        revision = Math.max(revision, block.revision);
+        if (block.type === 'entries') {
+          const entries = block.entries.filter(isWorthSaving).map((entry) => withLongerTtl(entry, delayMs));
           keys += entries.length;
           userKeys += countUserKeys(entries);
           yield encodeBlock({ type: 'entries', entries });

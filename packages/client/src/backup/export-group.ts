@@ -1,5 +1,5 @@
 /**
- * Streams the keys of a group as of one revision, at the pace of the consumer. Backup and verify share this code and
+ * Streams the keys of a group as of one revision, at the pace of the consumer. Backup and verify both use this code and
  * its retry policy.
  */
 import type { Clock, NodeId, Version } from '@kvorum/common';
@@ -23,8 +23,8 @@ export interface ExportSettings {
   readonly signal: AbortSignal | undefined;
 }
 
-/** All parts of an export have the same revision. */
-export type Part =
+/** All blocks of an export have the same revision. */
+export type ExportBlock =
   | (Extract<Block, { type: 'entries' }> & { readonly revision: Version })
   | Extract<Block, { type: 'group-end' }>;
 
@@ -47,12 +47,12 @@ export async function* exportGroup(
   partition: Partition,
   { timeoutMs, signal, timings, clock }: ExportSettings,
   member?: NodeId,
-): AsyncGenerator<Part, void, undefined> {
+): AsyncGenerator<ExportBlock, void, undefined> {
   partition.checkCurrentIn(core.layout);
-  const came: { readonly part: Part | KvorumError; readonly bytes: number }[] = [];
+  const came: { readonly block: ExportBlock | KvorumError; readonly bytes: number }[] = [];
   let wake = (): void => undefined;
-  const add = (part: Part | KvorumError, bytes = 0): void => {
-    came.push({ part, bytes });
+  const add = (block: ExportBlock | KvorumError, bytes = 0): void => {
+    came.push({ block, bytes });
     wake();
   };
   let keys = 0;
@@ -82,11 +82,11 @@ export async function* exportGroup(
         await new Promise<void>((resolve) => (wake = resolve));
         cancelTimer();
       }
-      for (const { part, bytes } of came.splice(0)) {
-        if (part instanceof KvorumError) throw part;
+      for (const { block, bytes } of came.splice(0)) {
+        if (block instanceof KvorumError) throw block;
         await timeSlice();
-        yield part;
-        if (part.type === 'group-end') return;
+        yield block;
+        if (block.type === 'group-end') return;
         stream.grant(bytes);
       }
     }

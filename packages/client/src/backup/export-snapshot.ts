@@ -18,7 +18,7 @@ import { run } from '../core/steps/steps.ts';
 import { onAbort, toPromise } from '../calls/boundary/bridge.ts';
 import { timeSlice } from '../calls/boundary/time-slices.ts';
 import type { BackupEntry } from './backup-file.ts';
-import type { ExportSettings, Part } from './export-group.ts';
+import type { ExportBlock, ExportSettings } from './export-group.ts';
 import type { AskGroup } from './saved-marks.ts';
 import { listMarkedIndexes, readMarks } from './saved-marks.ts';
 import { Partition } from '../partitions/partition.ts';
@@ -30,7 +30,7 @@ export async function* exportSnapshot(
   core: ClientCore,
   { clock, signal, timeoutMs, timings }: ExportSettings,
   backup: NonNullable<SnapshotOptions['backup']>,
-): AsyncGenerator<Part | MarksBlock, void, undefined> {
+): AsyncGenerator<ExportBlock | MarksBlock, void, undefined> {
   // This read only finds the preferred coordinator. If it fails, opening the snapshot gives the better reason.
   const { address } = Partition.of(core.layout as Layout, COORDINATING_GROUP);
   const findLeader = submitting(core, ANY_PAGE, { address, hasOwnTimeout: true });
@@ -63,7 +63,7 @@ async function* readGroups(
   snapshot: ClusterSnapshot,
   timeoutMs: number,
   signal: AbortSignal,
-): AsyncGenerator<Part, void, undefined> {
+): AsyncGenerator<ExportBlock, void, undefined> {
   const read = (group: GroupId, { start: key, end }: KeyRange) => {
     const query: ScanQuery = { ...ANY_PAGE, key, end, detail: 'values', keysMax: PAGE_KEYS_MAX, run: runFor() };
     const page = toPromise(snapshot.page(group, query), signal, undefined, timeoutMs);

@@ -30,7 +30,7 @@ export interface RestoreTarget {
   countKeys(): Promise<number>;
   /** Counts the hidden keys that backups carry. */
   countHiddenKeys?(): Promise<number>;
-  /** Frees the pages of deleted collections, if the cluster holds nothing else. */
+  /** Frees the pages of deleted collections, if the cluster has nothing else. */
   freeDeleted?(): Promise<void>;
   fence(groups: readonly GroupId[]): Promise<void>;
   /** Restores the settings that govern how keys are written. Runs before the first key, also in a rerun. */

@@ -99,29 +99,29 @@ async function verifyGroup(
     // When one member fails, the exports of the others end without waiting for their next page.
     return await withScope(settings.signal, compare);
   } finally {
-    for (const { parts } of exports) await parts.return();
+    for (const { blocks } of exports) await blocks.return();
   }
 }
 
 class MemberExport {
   readonly node: NodeId;
-  readonly parts: ReturnType<typeof exportGroup>;
+  readonly blocks: ReturnType<typeof exportGroup>;
   revision: Version = 0;
 
-  constructor(node: NodeId, parts: ReturnType<typeof exportGroup>) {
+  constructor(node: NodeId, blocks: ReturnType<typeof exportGroup>) {
     this.node = node;
-    this.parts = parts;
+    this.blocks = blocks;
   }
 
   readonly source: Source<Copy> = async () => {
     const { node } = this;
-    const { value: part } = await this.parts.next().catch((error: unknown) => {
+    const { value: block } = await this.blocks.next().catch((error: unknown) => {
       if (!(error instanceof KvorumError) || error.code === 'cancelled') throw error;
       throw new KvorumError(error.code, `cannot verify ${nodeName(node)}: ${error.message}`, { cause: error });
     });
-    this.revision = part?.revision ?? this.revision;
-    if (part?.type !== 'entries') return [];
-    return [{ items: part.entries.map((entry) => ({ ...entry, node })), rest: this.source }];
+    this.revision = block?.revision ?? this.revision;
+    if (block?.type !== 'entries') return [];
+    return [{ items: block.entries.map((entry) => ({ ...entry, node })), rest: this.source }];
   };
 }
 

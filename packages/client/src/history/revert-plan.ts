@@ -140,7 +140,7 @@ export class RevertPlan {
     return page;
   }
 
-  /** Begins, renews or ends the hold on the history of every group, and of the ancestors that store a part of it. */
+  /** Begins, renews or ends the hold on the history of every group, and of the ancestors with its older changes. */
   async hold(isHeld: boolean): Promise<void> {
     const { start: key, end } = this.range;
     const id = fnv1a(encodeUtf8(`${this.#subject} ${this.toMs}`));

@@ -134,7 +134,7 @@ class PrefixRevert {
   }
 
   /**
-   * Reverts the keys of all groups in batches. Full batches wait as long as one large transaction could hold them all.
+   * Reverts the keys of all groups in batches. Full batches wait as long as one large transaction could take them all.
    */
   async #revertGroups(): Promise<void> {
     let whole: RevertBatch | undefined = new RevertBatch('large');

@@ -2,7 +2,7 @@
  * Implements `du`. Each group sums its keys by segment, in the order of the names, and this merges the pages as they
  * arrive.
  *
- * Invariant: memory holds two runs of pages per group and the largest entries, however many segments there are.
+ * Invariant: the client keeps two runs of pages per group and the largest entries, however many segments there are.
  */
 import type { GroupId, KeyRange, Layout, Version } from '@kvorum/common';
 import { bytesToMapKey, defaultLimits, keysWith, KvorumError, mapKeyToBytes } from '@kvorum/common';
