@@ -8,6 +8,7 @@ import { startTestCluster } from '@kvorum/testing';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { beginRestoresAtVersion8 } from '@kvorum/test-support/core/old-restores';
 import { serveRedis } from '@kvorum/test-support/redis/gateway';
+import { PageStore } from '../../client/src/attachments/page-store.ts';
 import { OwnerlessPages } from '../src/services/page-collection/ownerless-pages.ts';
 import { PageCollector } from '../src/services/page-collection/page-collector.ts';
 import { Sweeper } from '../src/services/page-collection/sweeper.ts';
@@ -113,7 +114,8 @@ it('deletes the messages that an earlier release has stored', async () => {
   await client.put('stored event', 'message');
   const scanIn = Reflect.get(parts, 'scanIn');
   const spy = vi.spyOn(parts, 'scanIn').mockImplementation(function (this: TransactionParts, group, range, ...rest) {
-    if (hiddenKinds.event.startsWith(bytesToMapKey(range.start))) return this.scanGroup(mapKeyToBytes('stored event'));
+    if (hiddenKinds.event.startsWith(bytesToMapKey(range.start)))
+      return this.pages.scanTagged(mapKeyToBytes('stored event'));
     return scanIn.call(this, group, range, ...rest);
   });
   await sweep().finally(() => spy.mockRestore());
@@ -174,7 +176,7 @@ it.each([8, 9])('spares the pages that a restore of version %i has written befor
   const chunks: Uint8Array[] = [];
   for await (const chunk of client.backup()) chunks.push(chunk);
   await using target = await startTestCluster({ nodes: 1, partitions: 2 });
-  const isRestoring = vi.spyOn(parts, 'isRestoring');
+  const isRestoring = vi.spyOn(PageStore.prototype, 'isRestoring');
   await target.client.restore(async function* () {
     for (const chunk of chunks) {
       yield chunk;

@@ -62,6 +62,7 @@ export class PageStore {
     return this.scanTagged(keyOfId('attachment', id));
   }
 
+  /** Any one partition can tell: a restore marks all before its first write, and clears none before its last. */
   async isRestoring(partition: Partition): Promise<boolean> {
     const isMarked = async (heir: Partition): Promise<boolean> => {
       const markers = new RestoreMarkers([heir.group], async (command) =>

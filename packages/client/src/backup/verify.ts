@@ -34,6 +34,12 @@ export interface Verification {
 
 const DIFFERENCES_MAX = 100;
 
+interface Export {
+  readonly node: NodeId;
+  readonly blocks: ReturnType<typeof exportGroup>;
+  revision: Version;
+}
+
 /** An entry of a member's export. */
 type Copy = BackupEntry & { readonly node: NodeId };
 
@@ -71,13 +77,11 @@ async function verifyGroup(
 ): Promise<Verification> {
   const differences = [...before.differences];
   let { keys, differing } = before;
-  let exports: MemberExport[] = [];
+  const exports: Export[] = [];
   const compare = async (signal: AbortSignal): Promise<Verification> => {
-    exports = members.map(
-      (node) => new MemberExport(node, exportGroup(core, partition, { ...settings, signal }, node)),
-    );
-    const sources = exports.map(({ source }) => source);
-    const merge = new Merge(sources, ({ key }) => bytesToMapKey(key));
+    for (const node of members)
+      exports.push({ node, blocks: exportGroup(core, partition, { ...settings, signal }, node), revision: 0 });
+    const merge = new Merge(exports.map(sourceOf), ({ key }) => bytesToMapKey(key));
     while (await merge.fill()) {
       const copies = merge.takeTied();
       const found = exports.map(({ node, revision }) => ({
@@ -103,25 +107,16 @@ async function verifyGroup(
   }
 }
 
-class MemberExport {
-  readonly node: NodeId;
-  readonly blocks: ReturnType<typeof exportGroup>;
-  revision: Version = 0;
-
-  constructor(node: NodeId, blocks: ReturnType<typeof exportGroup>) {
-    this.node = node;
-    this.blocks = blocks;
-  }
-
-  readonly source: Source<Copy> = async () => {
-    const { node } = this;
-    const { value: block } = await this.blocks.next().catch((error: unknown) => {
+function sourceOf(member: Export): Source<Copy> {
+  const { node, blocks } = member;
+  return async () => {
+    const { value: block } = await blocks.next().catch((error: unknown) => {
       if (!(error instanceof KvorumError) || error.code === 'cancelled') throw error;
       throw new KvorumError(error.code, `cannot verify ${nodeName(node)}: ${error.message}`, { cause: error });
     });
-    this.revision = block?.revision ?? this.revision;
+    member.revision = block?.revision ?? member.revision;
     if (block?.type !== 'entries') return [];
-    return [{ items: block.entries.map((entry) => ({ ...entry, node })), rest: this.source }];
+    return [{ items: block.entries.map((entry) => ({ ...entry, node })), rest: sourceOf(member) }];
   };
 }
 

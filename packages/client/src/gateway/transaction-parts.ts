@@ -135,11 +135,6 @@ export class TransactionParts {
     return steady.every(Boolean);
   }
 
-  /** The entries under a prefix that contains a whole routing tag, and so lies in one group. */
-  scanGroup(prefix: Uint8Array): AsyncGenerator<Scanned, void, undefined> {
-    return this.pages.scanTagged(prefix);
-  }
-
   /** One partition's entries in a range. */
   scanIn(partition: Partition, range: KeyRange, detail: ScanDetail, limit?: number): AsyncGenerator<Scanned, void> {
     return this.pages.scanIn(partition, range, detail, limit);
@@ -169,11 +164,6 @@ export class TransactionParts {
   /** Like `Client.lease`, with a chosen home group. */
   leaseIn(home: GroupId, ttlMs: number): Promise<Lease> {
     return this.#client.leaseIn(home, ttlMs);
-  }
-
-  /** Any one group can tell: a restore marks all before its first write, and clears none before its last. */
-  isRestoring(partition: Partition): Promise<boolean> {
-    return this.pages.isRestoring(partition);
   }
 
   async historyReach(partition: Partition): Promise<HistoryReach> {

@@ -186,11 +186,10 @@ async function lookUp(
   options: CallOptions,
 ): Promise<Target | undefined> {
   if (restoreTtl) await layoutWithLog(context, 'restoring a TTL', options);
-  const { reply } = await context.submit({ type: 'get', key }, options);
-  if (reply.type !== 'value') throw unexpected(reply);
-  const currentVersion = reply.found?.version ?? 0;
-  const current =
-    currentVersion === version ? { currentVersion, value: reply.found?.value, expiry: KEEP_EXPIRY } : undefined;
+  const store = new PageStore(context, options);
+  const found = await store.get(key);
+  const currentVersion = found?.version ?? 0;
+  const current = currentVersion === version ? { currentVersion, value: found?.value, expiry: KEEP_EXPIRY } : undefined;
   if (current !== undefined && !restoreTtl) return current;
 
   const filter = { ...filterOf(rangeOfKey(key), 1, 0, version), isDetailed: true, hasDeadlines: true } as const;
@@ -205,7 +204,7 @@ async function lookUp(
   const expiry = expiryFor(past, restoreTtl);
   if (expiry === 'expired') return { ...target, endedBy: 'deadline' };
   if (expiry.type !== 'keep' || !hasTtl(past)) return { ...target, expiry };
-  return { ...target, isDeadlineUnknown: true, lacksTtl: !(await new PageStore(context, options).expires(key)) };
+  return { ...target, isDeadlineUnknown: true, lacksTtl: !(await store.expires(key)) };
 }
 
 async function notInHistory(

@@ -228,7 +228,7 @@ export class Scripts {
   }
 
   #scan(prefix: string) {
-    return transactionPartsOf(this.#cluster.client).scanGroup(toBytes(prefix));
+    return transactionPartsOf(this.#cluster.client).pages.scanTagged(toBytes(prefix));
   }
 
   async #delete(stored: readonly Stored[]): Promise<void> {

@@ -172,7 +172,7 @@ export class PageCollector {
     return () => {
       if (answer === undefined || performance.now() - askedMs >= RESTORE_CHECK_MS) {
         askedMs = performance.now();
-        answer = transactionPartsOf(cluster.client).isRestoring(cluster.partitionOf(group));
+        answer = transactionPartsOf(cluster.client).pages.isRestoring(cluster.partitionOf(group));
       }
       return answer;
     };

@@ -187,7 +187,7 @@ export class SubscriberCounts {
     const read = async (): Promise<Map<string, number>> => {
       const sums = this.#unstoredIn(name);
       const prefix = toBytes(`${ownKeys.subscribers}${name}/`);
-      for await (const { value } of transactionPartsOf(this.#cluster.client).scanGroup(prefix))
+      for await (const { value } of transactionPartsOf(this.#cluster.client).pages.scanTagged(prefix))
         for (const [each, count] of inPairs((value && parseItems(fromBytes(value))) ?? []))
           sums.set(each, (sums.get(each) ?? 0) + Number(count));
       return sums;
