@@ -63,7 +63,7 @@ it.runIf(hasEtcd || process.env['CI'] !== undefined)('data from etcd arrives byt
   const exported = await etcdctl(['get', '', '--prefix', '-w', 'json']);
   expect(String(await client(cluster, 0, ['import', '-'], exported))).toBe('OK 5 keys imported from etcd\n');
   for (const [key, value] of pairs) {
-    const found = await client(cluster, 0, ['get', literal(key).slice(1, -1), '--raw']);
+    const found = await client(cluster, 0, ['-e', `get ${literal(key)} --raw`]);
     expect(found.equals(value), key.toString()).toBe(true);
   }
 });

@@ -7,7 +7,7 @@ import { Redis } from 'ioredis';
 import { open } from 'kvorum/local';
 
 const db = await open(process.argv[2], { redis: true, timeoutMs: 60_000 });
-const redis = new Redis(db.redisUrl, { maxRetriesPerRequest: null }).on('error', () => undefined);
+const redis = new Redis(new URL('/0', db.redisUrl).href, { maxRetriesPerRequest: null }).on('error', () => undefined);
 const lines = createInterface(process.stdin)[Symbol.asyncIterator]();
 while (!(await lines.next()).done) {
   await db.add('count', 1);
