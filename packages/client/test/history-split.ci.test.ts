@@ -73,6 +73,18 @@ describe('the history', () => {
     }
     expect(seen.sort()).toEqual(KEYS.flatMap((key) => [`${key} a`, `${key} b`, `${key} c`]));
   });
+
+  it('of a key continues in its heir, and so does a cursor that is read after the split', async () => {
+    const { client, unaware } = await started();
+    for (const value of ['a', 'b']) await putAll(client, value);
+    const newest = await Promise.all(KEYS.map(async (key) => (await collect(client.history({ key })))[0]));
+    await split(client, 4);
+    const textsOf = async (reader: Client, key: string, cursor?: string) =>
+      (await collect(reader.history({ key, cursor }))).map(({ text }) => text);
+    // All these calls begin in the outdated layout.
+    expect(await Promise.all(KEYS.map((key) => textsOf(unaware, key)))).toEqual(KEYS.map(() => ['b', 'a']));
+    for (const [at, key] of KEYS.entries()) expect(await textsOf(client, key, newest[at].cursor)).toEqual(['a']);
+  });
 });
 
 describe('a revert', () => {
