@@ -134,9 +134,9 @@ describe("a member's parts", () => {
     ['stop', (rig: Rig) => rig.groups.stop()],
   ])('are all called equally often, if they have the hook %s', (hook, cause) => {
     const rig = new Rig(layoutOf(1, [1, 2, 3]), scripted().table);
-    const { loop: _, ...parts } = rig.groups.parts;
+    const { parts } = rig.groups;
     const spies = [...Object.entries(parts), ...Object.entries(parts.features)]
-      .filter(([, part]) => typeof part?.[hook] === 'function')
+      .filter(([name, part]) => name !== 'loop' && typeof part?.[hook] === 'function')
       .map(([name, part]) => ({ name, spy: vi.spyOn(part, hook) }));
     cause(rig);
     const calls = Math.max(...spies.map(({ spy }) => spy.mock.calls.length));
