@@ -45,6 +45,7 @@ const LAYERS = {
   'server/src/core/cluster': ['peers', 'redis-directory.ts', 'membership', 'changes'],
   'server/src/core/node': ['member', 'access', 'lifecycle', 'node.ts'],
   'server/src/core/state': [
+    'attachments',
     'key-value',
     'expiry',
     'history',
@@ -146,6 +147,10 @@ const LAYERS = {
   'redis/src/services': ['cluster', 'page-collection', 'pubsub', 'sentinel.ts', 'services.ts'],
 };
 
+/** The names with which code builds or takes apart the keys of a value's attachments. */
+const ATTACHMENT_KEYS =
+  /keyOfId|attachmentIdOf|ATTACHMENT_ID|hiddenKinds\.(attachment|owner)|RETENTION_RECORDS|retentionKeyOf/;
+
 /** A unit is a folder of the root, or a file at its top. */
 const unitOf = (file: string): string => file.split(path.sep)[0] as string;
 
@@ -161,6 +166,18 @@ function importsIn(root: string): Map<string, Set<string>> {
     imports.set(unitOf(file), units);
   }
   return imports;
+}
+
+const PACKAGES = fileURLToPath(new URL('../../..', import.meta.url));
+
+/** The source files of these packages that match the pattern. */
+function filesIn(packages: readonly string[], pattern: RegExp): string[] {
+  const sources = packages.flatMap((name) =>
+    readdirSync(path.join(PACKAGES, name, 'src'), { recursive: true, encoding: 'utf8' })
+      .filter((file) => /\.tsx?$/.test(file))
+      .map((file) => `${name}/src/${file.replaceAll(path.sep, '/')}`),
+  );
+  return sources.filter((file) => pattern.test(readFileSync(path.join(PACKAGES, file), 'utf8')));
 }
 
 it.each([
@@ -198,15 +215,14 @@ describe("the server's core", () => {
   });
 });
 
+it('in the server, only one folder knows the keys of the attachments of a value', () => {
+  const keys = new RegExp(`${ATTACHMENT_KEYS.source}|retainedHeadKeyOf|decodeRetention|isOfKind.*'(attachment|owner)'`);
+  const folders = filesIn(['server'], keys).map((file) => path.posix.dirname(file));
+  expect([...new Set(folders)]).toEqual(['server/src/core/state/attachments']);
+});
+
 describe('above the servers', () => {
-  const packages = fileURLToPath(new URL('../../..', import.meta.url));
-  const sources = ['client', 'cli', 'dashboard', 'http', 'redis'].flatMap((name) =>
-    readdirSync(path.join(packages, name, 'src'), { recursive: true, encoding: 'utf8' })
-      .filter((file) => /\.tsx?$/.test(file))
-      .map((file) => `${name}/src/${file.replaceAll(path.sep, '/')}`),
-  );
-  const filesWith = (pattern: RegExp): string[] =>
-    sources.filter((file) => pattern.test(readFileSync(path.join(packages, file), 'utf8')));
+  const filesWith = (pattern: RegExp): string[] => filesIn(['client', 'cli', 'dashboard', 'http', 'redis'], pattern);
 
   it("only the client's core and the walker see the address of a group, or its failure after a split", () => {
     const outside = filesWith(/GroupAddress|GroupSplitError|routing\/addresses|address\.splits/).filter(
@@ -217,10 +233,10 @@ describe('above the servers', () => {
   });
 
   it('outside Redis, only one folder knows the keys of the attachments of a value', () => {
-    const keys =
-      /keyOfId|attachmentIdOf|ATTACHMENT_ID|hiddenKinds\.(attachment|owner)|RETENTION_RECORDS|retentionKeyOf/;
     const redis = /^(redis\/|cli\/src\/(partial-restore|transfer\/redis)\/)/;
-    const outside = filesWith(keys).filter((file) => !redis.test(file) && !file.startsWith('client/src/attachments/'));
+    const outside = filesWith(ATTACHMENT_KEYS).filter(
+      (file) => !redis.test(file) && !file.startsWith('client/src/attachments/'),
+    );
     // It checks an unused key of that form, to give a transaction the limits of the extended form.
     expect(outside).toEqual(['client/src/core/procedures/transaction-form.ts']);
   });

@@ -8,7 +8,7 @@ import type { GroupReply, GroupRequest, PeerTransport, ReplyBody, RequestBody } 
 import type { NodeStatus } from '@kvorum/common/internal';
 import { extended } from '@kvorum/common/internal';
 import type { AccessControl } from './access/access-control.ts';
-import { keepsPagesOwned, UNOWNED } from './access/owned-pages.ts';
+import { keepsPagesOwned, NO_OWNER } from '../state/attachments/owned-pages.ts';
 import { checkingPageOwners } from './access/page-reads.ts';
 import { hasOperation } from '../state/token-prefixes.ts';
 import { seesQuota, withVisibleQuotas } from './access/visible-quotas.ts';
@@ -19,7 +19,7 @@ import type { Waiter } from '../replication/group-replica.ts';
 import { refusal, wrongGroup } from '../messages/replies.ts';
 import type { ClientLink, Responder } from '../requests/client-endpoint.ts';
 import type { Scrub } from '../storage/scrub.ts';
-import { namesAttachments } from '../state/page-rights.ts';
+import { namesAttachments } from '../state/attachments/page-rights.ts';
 import type { HostedGroups } from './member/hosted-groups.ts';
 import { finalize } from '../cluster/changes/finalize.ts';
 
@@ -176,7 +176,7 @@ export class RequestDispatcher {
     }
     const refused = access.authorize(link, body);
     if (refused !== undefined || request.type !== 'execute') return refused;
-    return keepsPagesOwned(prefixes, request.commands) ? undefined : UNOWNED;
+    return keepsPagesOwned(prefixes, request.commands) ? undefined : refusal(NO_OWNER.code, NO_OWNER.message);
   }
 
   #startScrub(link: ClientLink): ReplyBody {

@@ -36,7 +36,7 @@ import { unwatched } from './change-sink.ts';
 import type { Blocked } from './commands/conflicts.ts';
 import { conflictOfRead, locksOfSteps } from './commands/conflicts.ts';
 import { answer, execute, executorOf } from './commands/executors.ts';
-import { DiscardTable } from './discard-table.ts';
+import { DiscardTable } from './attachments/discard-table.ts';
 import { OverdueTable } from './overdue.ts';
 import { GroupHistory } from './history/group-history.ts';
 import { HistoryAudit } from './history/history-audit.ts';

@@ -82,7 +82,7 @@ export class Keyspace {
     this.timers = new TimerIndex(place, (timer, context) => this.#onTimer(timer, context));
     this.changes = changes;
     this.indexes = indexes;
-    this.released = new ReleasedEntries(indexes, table, (key) => this.#isLocked(key));
+    this.released = new ReleasedEntries(indexes, table, (key) => this.isLocked(key));
     this.#indexRules = new IndexRules(indexes, table);
     this.#intents = intents;
     this.#history = history;
@@ -410,13 +410,11 @@ export class Keyspace {
   }
 
   #checkUnlocked(key: Uint8Array, start: number, end: number): void {
-    this.#invariants.check(
-      !this.#isLocked(key.subarray(start, end)),
-      'nothing changes a key that an intent has locked',
-    );
+    this.#invariants.check(!this.isLocked(key.subarray(start, end)), 'nothing changes a key that an intent has locked');
   }
 
-  #isLocked(key: Uint8Array): boolean {
+  /** Whether an intent has locked the key. */
+  isLocked(key: Uint8Array): boolean {
     return this.#intents.size > 0 && this.#intents.isLocked(keyLock(key));
   }
 

@@ -1,7 +1,7 @@
 /** The tables of a group with a log, as commands and queries see them. */
 import type { GroupId } from '@kvorum/common';
 import type { BackupTable } from './backup-table.ts';
-import type { DiscardTable } from './discard-table.ts';
+import type { DiscardTable } from './attachments/discard-table.ts';
 import type { Overdue, OverdueTable } from './overdue.ts';
 import type { GroupHistory } from './history/group-history.ts';
 import type { ResultTable } from './idempotency/result-table.ts';

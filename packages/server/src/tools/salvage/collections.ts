@@ -6,8 +6,9 @@
  * expects. So those of deleted collections and of unfinished imports are left out.
  */
 import { bytesToMapKey, mapKeyToBytes } from '@kvorum/common';
-import { attachmentIdOf, isHidden, keyOfId, linkOf } from '@kvorum/common/internal';
+import { isHidden } from '@kvorum/common/internal';
 import { fromBytes, SavedCollection, STAGING_SPACE } from '@kvorum/redis/internal';
+import { Attachments } from '../../core/state/attachments/attachments.ts';
 import type { Pace } from './pace.ts';
 import type { ReplayedGroup } from './replayed-group.ts';
 
@@ -34,15 +35,15 @@ export async function checkCollections(
   for (const name of names) {
     const key = mapKeyToBytes(name);
     const value = groupOf(key)?.get(key);
-    const id = value && linkOf(value);
-    if (value === undefined || id === undefined || isStaging(key) || attachmentIdOf(key) !== undefined) continue;
+    const linked = value && Attachments.linkedBy(value);
+    if (value === undefined || linked === undefined || isStaging(key) || Attachments.at(key) !== undefined) continue;
+    const { id, head } = linked;
     await pace(`checked ${wholeIds.size} large collections`);
     const collection = SavedCollection.open(fromBytes(value), read);
     if (collection?.key === name) {
       wholeIds.add(id);
       continue;
     }
-    const head = keyOfId('attachment', id);
     const isVoid = collection !== undefined || groupOf(head)?.get(head) === undefined;
     const wasVoidInCluster = isVoid && [key, head].every((each) => groupOf(each)?.isComplete === true);
     if (!wasVoidInCluster) suspects.push({ key, id });
@@ -50,7 +51,7 @@ export async function checkCollections(
   return {
     torn: suspects.filter(({ id }) => !wholeIds.has(id)).map(({ key }) => key),
     keeps: (key) => {
-      const id = attachmentIdOf(key);
+      const id = Attachments.at(key)?.id;
       return id === undefined ? !isStaging(key) : wholeIds.has(id);
     },
   };

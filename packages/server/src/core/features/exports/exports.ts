@@ -15,7 +15,7 @@ import { isSaved, Holdings, unlistedAccount, withoutRetainedPages } from '@kvoru
 import type { ReaderId } from '../../messages/reader-id.ts';
 import { readerOfClient } from '../../messages/reader-id.ts';
 import { refusal } from '../../messages/replies.ts';
-import { storedDiscardFence } from '../../state/discard-table.ts';
+import { storedDiscardFence } from '../../state/attachments/discard-table.ts';
 import type { LogState } from '../../replication/applied-view.ts';
 import type { ReadSource } from '../../scheduling/read-scheduler.ts';
 import { storedApplied } from '../../state/group-state.ts';

@@ -8,11 +8,12 @@
 import type { CancelTimer, KeyRange } from '@kvorum/common';
 import { encodeUtf8, keysWith, mapKeyToBytes, METADATA_GROUP } from '@kvorum/common';
 import type { Use } from '@kvorum/common/internal';
-import { addUse, ATTACHMENT_ID_BYTES, attachmentIdOf, hiddenKinds, isOfKind } from '@kvorum/common/internal';
+import { addUse, hiddenKinds } from '@kvorum/common/internal';
 import type { GroupReplica } from '../../replication/group-replica.ts';
+import { Attachments, OWNER_RECORDS } from '../../state/attachments/attachments.ts';
 import type { LiveKeys } from '../../state/key-value/key-table.ts';
 import { useIn } from '../../state/usage/growth.ts';
-import { attachmentsOf, countedKeyOf, PageReader, useOf } from '../../state/usage/key-use.ts';
+import { countedKeyOf, PageReader, useOf } from '../../state/usage/key-use.ts';
 import { PrefixIndex } from '../../state/usage/prefix-index.ts';
 import type { Tally } from '../../state/usage/usage-table.ts';
 import { Prefetcher } from '../../storage/prefetcher.ts';
@@ -28,11 +29,8 @@ interface Count {
   readonly ranges: KeyRange[];
 }
 
-/**
- * The prefixes of the hidden keys that a count reads. The attachments are read only for the owner records that count.
- */
-const HIDDEN_PREFIXES = [hiddenKinds.owner, hiddenKinds.named].map((kind) => mapKeyToBytes(kind));
-const RECORD_KEY_BYTES = hiddenKinds.owner.length + ATTACHMENT_ID_BYTES;
+/** The hidden keys that a count reads. The attachments are read only for the owner records that count. */
+const HIDDEN_RANGES = [OWNER_RECORDS, keysWith(mapKeyToBytes(hiddenKinds.named))];
 
 export class FirstCounts {
   readonly #host: FeatureHost;
@@ -85,7 +83,7 @@ export class FirstCounts {
     if (tables === undefined || pin === undefined) return;
     const index = new PrefixIndex(tallies);
     const outermost = tallies.map(({ prefix }) => encodeUtf8(prefix)).filter((key) => index.covering(key).length === 1);
-    const ranges = [...HIDDEN_PREFIXES, ...outermost].map(keysWith);
+    const ranges = [...HIDDEN_RANGES, ...outermost.map(keysWith)];
     this.#counts.push({ replica, index, pin, keys: tables.keys.storedKeys(pin), ranges });
     this.#schedule(0);
   }
@@ -127,10 +125,10 @@ function nextPageOf({ keys, index, ranges }: Count): { uses: Map<Tally, Use>; le
   for (const page = new PageReader(keys); left.length > 0 && !page.isSpent;) {
     const attached: KeyRange[] = [];
     const rest = page.read(left.pop() as KeyRange, (key, value) => {
-      const isRecord = key.length === RECORD_KEY_BYTES && isOfKind(key, 'owner');
-      const tallies = index.covering(isRecord ? value : countedKeyOf(key, valueOf));
+      const owned = Attachments.ofOwnerRecord(key);
+      const tallies = index.covering(owned === undefined ? countedKeyOf(key, valueOf) : value);
       for (const tally of tallies) addUse(useIn(uses, tally), useOf(key, value.length));
-      if (isRecord && tallies.length > 0) attached.push(attachmentsOf(attachmentIdOf(key) as string));
+      if (owned !== undefined && tallies.length > 0) attached.push(owned.range);
     });
     if (rest !== undefined) left.push(rest);
     left.push(...attached);

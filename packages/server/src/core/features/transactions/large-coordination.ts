@@ -35,7 +35,7 @@ import { mark } from '../../support/marks.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { nodeRequest, soleCommand, soleOutcome } from '../../messages/sole-command.ts';
 import { notLeader, refusal } from '../../messages/replies.ts';
-import { NO_OWNER, PageOwners } from '../../state/usage/page-owners.ts';
+import { NO_OWNER, PageOwners } from '../../state/attachments/owned-pages.ts';
 import type { CoordinationDependencies } from './coordination.ts';
 import { lateVoteHandler, onBehalfOf, voteIn } from './coordination.ts';
 import type { Fate } from './finisher.ts';

@@ -1,5 +1,5 @@
 /**
- * Withholds the reply to a read of attachments unless the sender's prefixes cover their owner (state/page-rights.ts).
+ * Withholds the reply to a read of attachments unless the sender's prefixes cover their owner (page-rights.ts).
  * Stateless.
  *
  * Invariant: the owner is read after the attachments, from a state that is at least as new, or from the same cluster
@@ -7,10 +7,11 @@
  */
 import type { GroupId, GroupReply, GroupRequest, Layout, Version, Versioned } from '@kvorum/common';
 import { groupOfKey, isReadReply } from '@kvorum/common';
-import { countsOf, keyOfId, lineageOf, retentionKeyOf } from '@kvorum/common/internal';
+import { countsOf, lineageOf } from '@kvorum/common/internal';
 import { refusal } from '../../messages/replies.ts';
 import type { Waiter } from '../../messages/waiter.ts';
-import { attachmentIdsIn, coversOwner, FOREIGN_PAGES, formerOwnerIn } from '../../state/page-rights.ts';
+import type { Attachments } from '../../state/attachments/attachments.ts';
+import { attachmentsIn, coversOwner, FOREIGN_PAGES } from '../../state/attachments/page-rights.ts';
 
 type Read = Extract<GroupRequest, { type: 'read' | 'local-read' }>;
 /** Reads a key. A failure goes to the waiter instead of `done`. */
@@ -26,14 +27,14 @@ export function checkingPageOwners(
   waiter: Waiter,
   submit: (request: Read, waiter: Waiter) => void,
 ): Waiter {
-  const named = [...attachmentIdsIn(request.query)];
+  const named = attachmentsIn(request.query);
   if (named.length === 0) return waiter;
   const reply = (answer: GroupReply): void => {
     if (!isReadReply(answer)) return waiter.reply(answer);
     const isInGroup = (key: Uint8Array): boolean => hasAnsweredFor(key, host.layout, request.group, answer);
-    const ids = named.filter((id) => [keyOfId('owner', id), retentionKeyOf(id)].every(isInGroup));
-    if (ids.length === 0) return waiter.reply(answer);
-    let left = ids.length;
+    const answered = named.filter((pages) => [pages.ownerRecord, pages.retentionRecord].every(isInGroup));
+    if (answered.length === 0) return waiter.reply(answer);
+    let left = answered.length;
     let failure: GroupReply | undefined;
     const settle = (refused?: GroupReply): void => {
       failure ??= refused;
@@ -45,7 +46,8 @@ export function checkingPageOwners(
       submit(readAfter(request, revision, key), {
         reply: (record) => (record.type === 'value' ? done(record.found) : settle(record)),
       });
-    for (const id of ids) readOwner(id, get, (owner) => settle(coversOwner(prefixes, owner) ? undefined : FOREIGN));
+    for (const pages of answered)
+      readOwner(pages, get, (owner) => settle(coversOwner(prefixes, owner) ? undefined : FOREIGN));
   };
   return { reply, budget: waiter.budget };
 }
@@ -61,10 +63,10 @@ function hasAnsweredFor(key: Uint8Array, layout: Layout, group: GroupId, answer:
   return !isEmpty && lineageOf(countsOf(layout), present).includes(group);
 }
 
-function readOwner(id: string, get: Get, done: (owner: Uint8Array | undefined) => void): void {
-  get(keyOfId('owner', id), (record) => {
+function readOwner(pages: Attachments, get: Get, done: (owner: Uint8Array | undefined) => void): void {
+  get(pages.ownerRecord, (record) => {
     if (record !== undefined) done(record.value);
-    else get(retentionKeyOf(id), (retention) => done(formerOwnerIn(id, retention)));
+    else get(pages.retentionRecord, (retention) => done(pages.formerOwnerIn(retention)));
   });
 }
 

@@ -6,8 +6,9 @@
  */
 import type { AccessRequest, CommandBlock, GroupRequest, RequestBody, Role } from '@kvorum/common';
 import { CommandCursor } from '@kvorum/common';
-import { attachmentIdOf, definitionOfCommand } from '@kvorum/common/internal';
+import { definitionOfCommand } from '@kvorum/common/internal';
 import { isLeaseFeed } from '../../features/watch/check-watch.ts';
+import { Attachments } from '../../state/attachments/attachments.ts';
 import { hasCommands, hasKey, hasKeys, hasOperation, hasRange } from '../../state/token-prefixes.ts';
 
 /** Each rank includes the lower ones. Only a node certificate has the rank `node`. */
@@ -89,7 +90,7 @@ const requestRules: Rules<RequestBody> = {
       if (target.type === 'expiries') return false;
       const key = target.type === 'range' ? target.start : target.type === 'key' ? target.key : target.name;
       // A watch of attachments would outlast a rename of their owner.
-      if (attachmentIdOf(key) !== undefined) return false;
+      if (Attachments.at(key) !== undefined) return false;
       return target.type === 'range' ? hasRange(prefixes, key, target.end) : hasKey(prefixes, key, 0, key.length);
     },
   },

@@ -20,7 +20,7 @@ import { lifetimeOf } from './lifetime-of.ts';
 import { commit, prepare } from './transaction.ts';
 import { grant, link, list, renew, revoke } from './lease-commands.ts';
 import { claimLock, listLocks, lockState } from './lock-commands.ts';
-import { FOREIGN_PAGES, mayUsePages } from '../page-rights.ts';
+import { FOREIGN_PAGES, mayUsePages } from '../attachments/page-rights.ts';
 import { mayRunInRestore, RESTORE_UNFINISHED } from '../restore-gate.ts';
 import type { ApplyContext, Execution, QueryTime } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';

@@ -10,7 +10,7 @@ import type {
 } from '@kvorum/common';
 import { applyCommand, DELETE_RANGE_BYTES_MAX, DELETE_RANGE_KEYS_MAX, NO_KEY } from '@kvorum/common';
 import { SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
-import { OWNER_RECORDS } from '../end-retentions.ts';
+import { OWNER_RECORDS } from '../attachments/attachments.ts';
 import type { Overdue } from '../overdue.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';

@@ -21,7 +21,7 @@ import type { Change } from './overlay.ts';
 import { Overlay } from './overlay.ts';
 import type { RecordCache } from './record-cache.ts';
 import { OLDER, REMOVED } from './replaced-values.ts';
-import { readsSavedKeys, retainedPageTest, retentionVersionOf } from './retained-filter.ts';
+import { readsSavedKeys, retainedPageTest, retentionVersionOf } from '../attachments/retained-filter.ts';
 
 /** The bytes that a scan reads from the storage at a time. */
 const READ_BYTES = 16 * 1024;

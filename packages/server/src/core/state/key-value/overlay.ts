@@ -9,12 +9,13 @@
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, fnv1a, Writer } from '@kvorum/common';
-import { isHidden, isOfKind, linkOf } from '@kvorum/common/internal';
+import { isHidden, linkOf } from '@kvorum/common/internal';
 import { BufferRuns } from '../../storage/buffer-runs.ts';
 import { compareKey, countBefore } from '../../storage/key-order.ts';
 import { RecordSpan } from '../../storage/record-span.ts';
 import { sealAt } from '../../storage/sealed-record.ts';
 import { comparePlaces, sortedPlaces } from '../../storage/sorted-keys.ts';
+import { isOwnerRecord } from '../attachments/attachments.ts';
 import { MACHINE_RECORD } from '../state-machine.ts';
 import type { KeyRecord, Lifetime } from './key-record.ts';
 import { beginKeyRecord, lifetimeIn } from './key-record.ts';
@@ -140,7 +141,7 @@ export class Overlay {
     keepsReplaced = false,
   ): void {
     const change = this.#count + this.#appended;
-    if (isHidden(key, keyStart, keyEnd)) this.hasOwnerRecord ||= isOfKind(key.subarray(keyStart, keyEnd), 'owner');
+    if (isHidden(key, keyStart, keyEnd)) this.hasOwnerRecord ||= isOwnerRecord(key.subarray(keyStart, keyEnd));
     const id = end > start && isHidden(piece, start, end) ? linkOf(piece.subarray(start, end)) : undefined;
     if (id !== undefined) this.links.set(id, bytesToMapKey(key.subarray(keyStart, keyEnd)));
     const kept = lifetime && lifetimeIn(lifetime);

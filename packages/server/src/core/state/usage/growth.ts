@@ -1,20 +1,14 @@
 /** How much writes add under each quota, before they are applied. Reads throw `COLD`. */
-import type { Command, KeyRange } from '@kvorum/common';
-import { bytesToMapKey, parseCounter, unwrapped } from '@kvorum/common';
+import type { KeyRange } from '@kvorum/common';
+import { bytesToMapKey, parseCounter } from '@kvorum/common';
 import type { Use } from '@kvorum/common/internal';
-import { addUse, attachmentIdOf, isOfKind, keyOfId, noUse, retainedHeadKeyOf } from '@kvorum/common/internal';
+import { addUse, noUse } from '@kvorum/common/internal';
 import { overlap } from '../../storage/cold-read.ts';
+import { Attachments, isOwnerRecord } from '../attachments/attachments.ts';
 import type { LiveKeys } from '../key-value/key-table.ts';
-import { attachmentsOf, countedKeyOf, PageReader, useOf } from './key-use.ts';
+import type { KeyWrite } from '../key-writes.ts';
+import { countedKeyOf, PageReader, useOf } from './key-use.ts';
 import type { PrefixIndex } from './prefix-index.ts';
-
-export interface KeyWrite {
-  readonly key: Uint8Array;
-  /** Undefined for a delete. */
-  readonly value?: Uint8Array | undefined;
-  /** What an `add` adds. */
-  readonly delta?: bigint;
-}
 
 /** The count of the attachments that get a new owner. It advances by one page each time that their write is added. */
 export interface MoveCount {
@@ -22,21 +16,6 @@ export interface MoveCount {
   readonly rest: KeyRange | undefined;
   /** The heartbeat rounds since a write has needed it. */
   idleRounds: number;
-}
-
-/** Stands for the result of an `add`, and is as long as any. */
-const COUNTER = new Uint8Array(20);
-
-/** What the command writes if its checks pass. */
-export function writesOf(outer: Command): KeyWrite[] {
-  const command = unwrapped(outer);
-  const writes: KeyWrite[] = [];
-  for (const step of 'operations' in command ? command.operations : [command]) {
-    if (step.type === 'put' || step.type === 'delete') writes.push(step);
-    else if (step.type === 'add') writes.push({ key: step.key, value: COUNTER, delta: step.delta });
-    else if (step.type === 'cas' || step.type === 'cas-version') writes.push({ key: step.key, value: step.next });
-  }
-  return writes;
 }
 
 export class Growth<T extends { readonly prefix: string }> {
@@ -82,7 +61,7 @@ export class Growth<T extends { readonly prefix: string }> {
     overlap(latest, ([name, { key, value, delta }]) => {
       const quotas = this.#index.covering(countedKeyOf(key, valueOf));
       if (quotas.length === 0) return;
-      if (isOfKind(key, 'owner')) this.#addMove(key, quotas, page, net);
+      if (isOwnerRecord(key)) this.#addMove(key, quotas, page, net);
       const former = isExact && !this.offsetting.has(name) ? keys.get(key)?.value : undefined;
       const bytes = former === undefined || delta === undefined ? value?.length : sumBytes(former, delta);
       const change = addUse(useOf(key, bytes), useOf(key, former?.length), -1);
@@ -106,12 +85,12 @@ export class Growth<T extends { readonly prefix: string }> {
     const owner = this.#keys().get(record)?.value;
     const entered = quotas.filter((quota) => !this.#index.covering(owner).includes(quota));
     if (entered.length === 0) return;
-    const id = attachmentIdOf(record) as string;
-    const head = this.#keys().get(owner === undefined ? retainedHeadKeyOf(id) : keyOfId('attachment', id));
+    const attachments = Attachments.at(record) as Attachments;
+    const head = this.#keys().get(owner === undefined ? attachments.retainedHead : attachments.head);
     if (owner === undefined && head === undefined) return;
     // Every change of a collection writes its head.
-    const name = `${id} ${head?.version ?? 0}`;
-    const count = this.#moves.get(name) ?? { use: noUse(), rest: attachmentsOf(id), idleRounds: 0 };
+    const name = `${attachments.id} ${head?.version ?? 0}`;
+    const count = this.#moves.get(name) ?? { use: noUse(), rest: attachments.range, idleRounds: 0 };
     const next = count.rest && page.sum(count.rest);
     this.#moves.set(name, { use: addUse(count.use, next?.use ?? noUse()), rest: next?.rest, idleRounds: 0 });
     this.isPartial ||= next?.rest !== undefined;

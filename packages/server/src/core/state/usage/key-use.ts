@@ -3,10 +3,11 @@
  * record counts only bytes, towards the key that owns it. Stateless. Reads throw `COLD`.
  */
 import type { KeyRange } from '@kvorum/common';
-import { equalBytes, keysWith, PAGE_BYTES_READ_MAX } from '@kvorum/common';
+import { equalBytes, PAGE_BYTES_READ_MAX } from '@kvorum/common';
 import type { UsageAnswer, UsageQuery, UsageRow, Use } from '@kvorum/common/internal';
-import { addUse, attachmentIdOf, keyOfId, linkOf, nameStartOf, noUse } from '@kvorum/common/internal';
+import { addUse, nameStartOf, noUse } from '@kvorum/common/internal';
 import { compareKey } from '../../storage/key-order.ts';
+import { Attachments } from '../attachments/attachments.ts';
 import type { LiveKeys } from '../key-value/key-table.ts';
 
 /** What a key costs a page besides its size, and what the start of a scan costs. */
@@ -29,12 +30,8 @@ export function countedKeyOf(
   key: Uint8Array,
   valueOf: (key: Uint8Array) => Uint8Array | undefined,
 ): Uint8Array | undefined {
-  const id = attachmentIdOf(key);
-  return id === undefined ? key : valueOf(keyOfId('owner', id));
-}
-
-export function attachmentsOf(id: string): KeyRange {
-  return keysWith(keyOfId('attachment', id));
+  const attachments = Attachments.at(key);
+  return attachments === undefined ? key : valueOf(attachments.ownerRecord);
 }
 
 /** Reads ranges until it has done a few milliseconds of work. */
@@ -81,16 +78,16 @@ export function usagePage(keys: LiveKeys, query: UsageQuery): UsageAnswer {
       rows.push(row);
     }
     addUse(row, useOf(key, value.length));
-    const id = linkOf(value);
-    if (id === undefined || nameStartOf(key) === undefined) return;
-    const record = keyOfId('owner', id);
+    const attachments = Attachments.linkedBy(value);
+    if (attachments === undefined || nameStartOf(key) === undefined) return;
+    const record = attachments.ownerRecord;
     const owner = keys.get(record)?.value;
     // A copy of a link has no attachments.
     if (owner !== undefined && !equalBytes(owner, key)) return;
     addUse(row, useOf(record, key.length));
-    const attached = owner && page.sum(attachmentsOf(id));
+    const attached = owner && page.sum(attachments.range);
     if (attached !== undefined && attached.rest === undefined) addUse(row, attached.use);
-    else row.heads.push(keyOfId('attachment', id));
+    else row.heads.push(attachments.head);
   });
   return { type: 'usage', rows, next: rest?.start, allowed: [] };
 }

@@ -7,13 +7,14 @@
 import type { KeyRange } from '@kvorum/common';
 import { mapKeyToBytes } from '@kvorum/common';
 import type { Use } from '@kvorum/common/internal';
-import { addUse, attachmentIdOf, isHidden, keyOfId, linkOf } from '@kvorum/common/internal';
+import { addUse, isHidden, linkOf } from '@kvorum/common/internal';
 import type { FlushSteps } from '../../storage/record-span.ts';
+import { Attachments } from '../attachments/attachments.ts';
 import type { KeyTable } from '../key-value/key-table.ts';
 import { Lookups } from '../key-value/lookups.ts';
 import { ABSENT } from '../key-value/replaced-values.ts';
 import { useIn } from './growth.ts';
-import { attachmentsOf, PageReader, useOf } from './key-use.ts';
+import { PageReader, useOf } from './key-use.ts';
 import type { PrefixIndex } from './prefix-index.ts';
 
 /** Stored attachments whose owner is now under other quotas. */
@@ -44,7 +45,7 @@ export class UsageFlush<T extends { readonly prefix: string }> {
       const stored = lookups.takeValue();
       this.#checkLink(key, stored && linkOf(stored));
       const change = addUse(useOf(key, valueBytes), useOf(key, stored?.length), -1);
-      const id = attachmentIdOf(key);
+      const id = Attachments.at(key)?.id;
       if (id === undefined) this.#add(this.#index.covering(key), change);
       else addUse(useIn(this.#attached, id), change);
     }
@@ -67,7 +68,7 @@ export class UsageFlush<T extends { readonly prefix: string }> {
       if (storedBytes === undefined) {
         const mayCount =
           quotas.length > 0 ||
-          (isHidden(bytes, start, end) && attachmentIdOf(bytes.subarray(start, end)) !== undefined);
+          (isHidden(bytes, start, end) && Attachments.at(bytes.subarray(start, end)) !== undefined);
         if (mayCount)
           others.push({ key: bytes.subarray(start, end), valueBytes: valueBytes === ABSENT ? undefined : valueBytes });
         return;
@@ -81,17 +82,17 @@ export class UsageFlush<T extends { readonly prefix: string }> {
 
   *#addAttached(): FlushSteps<Move<T>[]> {
     const moves: Move<T>[] = [];
-    const lookups = Lookups.of(Array.from(this.#attached.keys(), (id) => keyOfId('owner', id)));
+    const lookups = Lookups.of(Array.from(this.#attached.keys(), (id) => new Attachments(id).ownerRecord));
     for (const [id, change] of this.#attached) {
       if (lookups.isEmpty) yield* lookups.refill();
-      const record = keyOfId('owner', id);
+      const { ownerRecord: record, range } = new Attachments(id);
       const owner = lookups.takeValue();
       const written = this.#keys.flushing.overlay.get(record);
       const from = this.#index.covering(owner);
       const to = written === undefined ? from : this.#index.covering(written.found?.value);
       this.#add(to, change);
       if (from === to) continue;
-      const move = { from, to, range: attachmentsOf(id) };
+      const move = { from, to, range };
       this.#move(move, useOf(record, owner?.length));
       moves.push(move);
     }

@@ -10,17 +10,19 @@
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, FRAME_BYTES_MAX } from '@kvorum/common';
 import type { GroupUse, Use } from '@kvorum/common/internal';
-import { addUse, isOfKind, noUse } from '@kvorum/common/internal';
+import { addUse, noUse } from '@kvorum/common/internal';
 import type { Flush, FlushSteps } from '../../storage/record-span.ts';
 import { spansOf } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
+import { isAttachment, isOwnerRecord } from '../attachments/attachments.ts';
 import type { Intent } from '../intents/intent-record.ts';
 import type { IntentTable } from '../intents/intent-table.ts';
 import type { KeyTable } from '../key-value/key-table.ts';
+import type { KeyWrite } from '../key-writes.ts';
 import type { GroupStorage, RecordKind } from '../side-records.ts';
 import { encodeRecord, flushOf, SIDE_RECORD, sideKinds, storedRecord } from '../side-records.ts';
 import type { Table } from '../state-machine.ts';
-import type { KeyWrite, MoveCount } from './growth.ts';
+import type { MoveCount } from './growth.ts';
 import { atLeastNone, Growth } from './growth.ts';
 import { useOf } from './key-use.ts';
 import { PrefixIndex } from './prefix-index.ts';
@@ -97,7 +99,7 @@ export class UsageTable implements Table {
     const bound = { keys: changes, bytes };
     const intended = this.#shares().flatMap(writesOf);
     for (const { key, value } of intended) addUse(bound, useOf(key, value?.length));
-    if (hasOwnerRecord || intended.some(({ key }) => isOfKind(key, 'owner'))) bound.bytes = ANY_BYTES;
+    if (hasOwnerRecord || intended.some(({ key }) => isOwnerRecord(key))) bound.bytes = ANY_BYTES;
     return this.tallies.map((tally) => ({
       prefix: tally.prefix,
       isCounted: tally.isCounted,
@@ -116,10 +118,10 @@ export class UsageTable implements Table {
     const moves = this.#moves.get(intent) ?? new Map<string, MoveCount>();
     this.#moves.set(intent, moves);
     const growth = new Growth(this.#index, () => this.#keys.without(undefined), moves);
-    if (intent.isPart && intent.writes.some(({ key }) => isOfKind(key, 'attachment')))
+    if (intent.isPart && intent.writes.some(({ key }) => isAttachment(key)))
       for (const { isPart, writes } of this.#intents.all)
         for (const { key, record } of isPart ? writes : [])
-          if (isOfKind(key, 'owner')) (growth.owners ??= new Map()).set(bytesToMapKey(key), record);
+          if (isOwnerRecord(key)) (growth.owners ??= new Map()).set(bytesToMapKey(key), record);
     return Array.from(growth.addWrites(writesOf(intent), true), ([{ prefix }, net]) => ({
       prefix,
       isCounted: !growth.isPartial,

@@ -1,7 +1,7 @@
 import { encodeCommands, encodeUtf8, NO_EXPIRY, NO_KEY } from '@kvorum/common';
 import { keyOfId } from '@kvorum/common/internal';
 import { expect, it } from 'vitest';
-import { keepsPagesOwned } from '../../../../src/core/node/access/owned-pages.ts';
+import { keepsPagesOwned } from '../../../../src/core/state/attachments/owned-pages.ts';
 
 const ID = '{0123456789abcdef}';
 const [record, head, page] = [keyOfId('owner', ID), keyOfId('attachment', ID), keyOfId('attachment', `${ID}1`)];

@@ -4,7 +4,7 @@ import { encodeAll, encodeRetention, keyOfId, retentionKeyOf } from '@kvorum/com
 import { expect, it } from 'vitest';
 import { decodePeerFrame, writePeerMessage } from '../../../../src/core/messages/peer-codec.ts';
 import { decodeBatch, encodeBatch } from '../../../../src/core/state/batch.ts';
-import { mayUsePages } from '../../../../src/core/state/page-rights.ts';
+import { mayUsePages } from '../../../../src/core/state/attachments/page-rights.ts';
 
 const ID = '{0123456789abcdef}';
 const prefixes = [encodeUtf8('app/'), encodeUtf8('shop/')];

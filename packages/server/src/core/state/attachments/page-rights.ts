@@ -6,17 +6,11 @@
  * This file checks commands when they are applied, so that no rename can come between the check and the write.
  * node/access/page-reads.ts checks reads.
  */
-import type { Command, CommandBlock, GetBlock, Problem, Query, Records, Versioned } from '@kvorum/common';
+import type { Command, CommandBlock, GetBlock, Problem, Query, Records } from '@kvorum/common';
 import { CommandCursor, GetCursor, unwrapped } from '@kvorum/common';
-import {
-  attachmentIdOf,
-  decodeRetention,
-  hiddenKinds,
-  keyOfId,
-  retentionKeyOf,
-  scopeOf,
-} from '@kvorum/common/internal';
-import { hasKey } from './token-prefixes.ts';
+import { attachmentIdOf, scopeOf } from '@kvorum/common/internal';
+import { hasKey } from '../token-prefixes.ts';
+import { Attachments, FIRST_HIDDEN_BYTE } from './attachments.ts';
 
 export const FOREIGN_PAGES: Problem = {
   code: 'forbidden',
@@ -24,31 +18,24 @@ export const FOREIGN_PAGES: Problem = {
     'the pages belong to a Redis key outside the key prefixes of the token, perhaps after a RENAME; use a token that covers the present name',
 };
 
-const FIRST_HIDDEN_BYTE = hiddenKinds.attachment.charCodeAt(0);
-
-/** Returns the ids of the attachments and owner records that the operation names. */
-export function attachmentIdsIn(operation: Command | Query | GetBlock): Set<string> {
+/** Returns the attachments that the operation names, or whose owner records it names. */
+export function attachmentsIn(operation: Command | Query | GetBlock): Attachments[] {
   const ids = keysOf(operation).map(attachmentIdOf);
-  return new Set(ids.filter((id) => id !== undefined));
+  return Array.from(new Set(ids.filter((id) => id !== undefined)), (id) => new Attachments(id));
 }
 
 export function namesAttachments(commands: CommandBlock): boolean {
   if (!commands.bytes.includes(FIRST_HIDDEN_BYTE)) return false;
   for (const cursor = new CommandCursor(commands); cursor.next();)
-    if (attachmentIdsIn(unwrapped(cursor.decode())).size > 0) return true;
+    if (attachmentsIn(unwrapped(cursor.decode())).length > 0) return true;
   return false;
 }
 
 export function mayUsePages(prefixes: readonly Uint8Array[], keys: Pick<Records, 'get'>, command: Command): boolean {
-  return [...attachmentIdsIn(command)].every((id) => {
-    const owner = keys.get(keyOfId('owner', id))?.value ?? formerOwnerIn(id, keys.get(retentionKeyOf(id)));
+  return attachmentsIn(command).every((pages) => {
+    const owner = keys.get(pages.ownerRecord)?.value ?? pages.formerOwnerIn(keys.get(pages.retentionRecord));
     return coversOwner(prefixes, owner);
   });
-}
-
-/** Returns the key that a retention record names. */
-export function formerOwnerIn(id: string, record: Versioned | undefined): Uint8Array | undefined {
-  return record && decodeRetention({ key: retentionKeyOf(id), ...record }).owner;
 }
 
 export function coversOwner(prefixes: readonly Uint8Array[], owner: Uint8Array | undefined): boolean {

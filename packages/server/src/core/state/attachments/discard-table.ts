@@ -11,21 +11,27 @@
 import type { KeyRange, Version } from '@kvorum/common';
 import { copyBytes, FRAME_BYTES_MAX, keysWith, mapKeyToBytes } from '@kvorum/common';
 import { hiddenKinds, RETENTION_RECORDS } from '@kvorum/common/internal';
-import type { Flush } from '../storage/record-span.ts';
-import type { Step } from './end-retentions.ts';
-import { OWNER_RECORDS, recordsFrom, STEP_WORK_BYTES } from './end-retentions.ts';
-import type { Keyspace } from './keyspace.ts';
-import type { GroupStorage, RecordKind } from './side-records.ts';
-import { SIDE_RECORD, sideKinds, SingleRecord, storedRecord } from './side-records.ts';
-import type { ApplyContext, Table } from './state-machine.ts';
-import { KEY_WORK_BYTES } from './state-machine.ts';
-import { stepsDue, SweepPace } from './sweep-pace.ts';
+import type { Flush } from '../../storage/record-span.ts';
+import { OWNER_RECORDS } from './attachments.ts';
+import type { Step, StoredKeys } from './end-retentions.ts';
+import { recordsFrom, STEP_WORK_BYTES } from './end-retentions.ts';
+import type { GroupStorage, RecordKind } from '../side-records.ts';
+import { SIDE_RECORD, sideKinds, SingleRecord, storedRecord } from '../side-records.ts';
+import type { ApplyContext, Table } from '../state-machine.ts';
+import { KEY_WORK_BYTES } from '../state-machine.ts';
+import { stepsDue, SweepPace } from '../sweep-pace.ts';
 
 interface Sweep {
   readonly fence: Version;
   readonly next: Uint8Array;
   /** The log time of the fence or of the last step. */
   readonly logMs: number;
+}
+
+interface DiscardedKeys extends StoredKeys {
+  readonly table: { discardedBefore: Version; isDiscarded(key: Uint8Array, version: Version): boolean };
+  hasAnyIn(range: KeyRange): boolean;
+  removeDiscarded(key: Uint8Array): void;
 }
 
 const PAGES: KeyRange = keysWith(mapKeyToBytes(hiddenKinds.attachment));
@@ -44,10 +50,10 @@ export function storedDiscardFence(place: GroupStorage): Version {
 
 export class DiscardTable implements Table {
   readonly #record: SingleRecord<Sweep | undefined>;
-  readonly #keys: Keyspace;
+  readonly #keys: DiscardedKeys;
   readonly #pace = new SweepPace();
 
-  constructor(place: GroupStorage, keys: Keyspace) {
+  constructor(place: GroupStorage, keys: DiscardedKeys) {
     this.#record = new SingleRecord<Sweep | undefined>(place, sweepRecord, undefined);
     this.#keys = keys;
     keys.table.discardedBefore = this.#record.value?.fence ?? 0;

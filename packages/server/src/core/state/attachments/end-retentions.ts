@@ -4,37 +4,36 @@
  * Invariants: the head goes first, so no revert links to a part of the pages; the owner or retention record goes last,
  * so a later step or a gateway finds the rest.
  */
-import type { GroupId, KeyRange } from '@kvorum/common';
-import { groupOfHash, keyHash, keysWith, mapKeyToBytes } from '@kvorum/common';
+import type { GroupId, KeyRange, Version, Versioned } from '@kvorum/common';
+import { groupOfHash, keyHash } from '@kvorum/common';
 import type { Counts } from '@kvorum/common/internal';
-import {
-  ATTACHMENT_ID_BYTES,
-  attachmentIdOf,
-  decodeRetention,
-  hasRule,
-  hiddenKinds,
-  keyOfId,
-  linkOf,
-  RETENTION_RECORDS,
-} from '@kvorum/common/internal';
-import { isInRange } from '../storage/key-order.ts';
-import type { EntryHeader } from './batch.ts';
-import type { Purge } from './history/segment.ts';
-import type { IntentTable } from './intents/intent-table.ts';
-import { keyLock } from './intents/lock-set.ts';
-import type { KeyAndRecord } from './key-value/key-table.ts';
-import { isInUse } from './key-value/retained-filter.ts';
-import type { Keyspace } from './keyspace.ts';
-import type { ApplyContext } from './state-machine.ts';
-import { KEY_WORK_BYTES } from './state-machine.ts';
+import { ATTACHMENT_ID_BYTES, decodeRetention, hasRule, linkOf, RETENTION_RECORDS } from '@kvorum/common/internal';
+import { isInRange } from '../../storage/key-order.ts';
+import type { EntryHeader } from '../batch.ts';
+import type { ApplyContext } from '../state-machine.ts';
+import { KEY_WORK_BYTES } from '../state-machine.ts';
+import { Attachments, OWNER_RECORDS } from './attachments.ts';
+
+type KeyAndRecord = { readonly key: Uint8Array } & Versioned;
+
+/** What freeing pages needs of a group's keyspace. */
+export interface StoredKeys {
+  readonly restore: { readonly marker: unknown };
+  get(key: Uint8Array): Versioned | undefined;
+  isLocked(key: Uint8Array): boolean;
+  inOrder(range: KeyRange): Iterable<KeyAndRecord>;
+  remove(key: Uint8Array, cause: 'delete', revision: Version, context: ApplyContext): void;
+}
+
+/** A purge of a range of keys. */
+type Purge = KeyRange & { readonly revision: Version };
 
 interface Holders {
   readonly group: GroupId;
   readonly discards: { readonly isSweeping: boolean };
   /** Undefined until the first split. */
   readonly counts: Counts | undefined;
-  readonly keys: Keyspace;
-  readonly intents: IntentTable;
+  readonly keys: StoredKeys;
 }
 
 export interface Step {
@@ -46,10 +45,13 @@ export interface Step {
 
 /** The work of one step. sweep-pace.ts says how many an entry takes. */
 export const STEP_WORK_BYTES = 1024 * 1024;
-export const OWNER_RECORDS: KeyRange = keysWith(mapKeyToBytes(hiddenKinds.owner));
 
 /** The stored keys of ascending ranges, from a cursor that lies in one of them. */
-export function* recordsFrom(keys: Keyspace, cursor: Uint8Array, ranges: readonly KeyRange[]): Iterable<KeyAndRecord> {
+export function* recordsFrom(
+  keys: StoredKeys,
+  cursor: Uint8Array,
+  ranges: readonly KeyRange[],
+): Iterable<KeyAndRecord> {
   const first = ranges.findIndex((range) => isInRange(range, cursor));
   for (const range of ranges.slice(first))
     yield* keys.inOrder(isInRange(range, cursor) ? { start: cursor, end: range.end } : range);
@@ -67,7 +69,7 @@ export function planPurgeStep(
   steps: number,
   { header }: ApplyContext,
 ): Step {
-  const { keys, intents, discards } = holders;
+  const { keys, discards } = holders;
   const freed: Uint8Array[] = [];
   let workBytes = 0;
   // Discarded pages may belong to the purged keys, so the purge waits until they are removed.
@@ -75,7 +77,7 @@ export function planPurgeStep(
   // A new leader may not know of the finalize yet. Its header then lacks the routing, which locates the owners.
   if (!hasRule(header, 'retainedPages')) return { freed, workBytes, next: start };
   const workBytesMax = steps * STEP_WORK_BYTES;
-  const mustStopAt = (key: Uint8Array) => workBytes >= workBytesMax || intents.isLocked(keyLock(key));
+  const mustStopAt = (key: Uint8Array) => workBytes >= workBytesMax || keys.isLocked(key);
   for (const record of recordsFrom(keys, start, [OWNER_RECORDS, RETENTION_RECORDS])) {
     const isOwnerRecord = isInRange(OWNER_RECORDS, record.key);
     if (workBytes >= workBytesMax) return { freed, workBytes, next: record.key };
@@ -96,7 +98,7 @@ export function planPurgeStep(
 }
 
 /** Deletes the keys of a step at a revision of their own. */
-export function applyStep(keys: Keyspace, { freed, workBytes }: Step, context: ApplyContext): void {
+export function applyStep(keys: StoredKeys, { freed, workBytes }: Step, context: ApplyContext): void {
   context.workBytes += workBytes;
   if (freed.length === 0) return;
   const revision = context.nextRevision();
@@ -110,13 +112,13 @@ function unlinkedPages(
   purges: readonly Purge[],
   header: EntryHeader,
 ): Iterable<KeyAndRecord> | undefined {
-  const id = attachmentIdOf(key);
-  if (id === undefined || key.length !== hiddenKinds.owner.length + ATTACHMENT_ID_BYTES) return undefined;
+  const pages = Attachments.ofOwnerRecord(key);
+  if (pages === undefined) return undefined;
   if (!purges.some((purge) => version < purge.revision && isInRange(purge, owner))) return undefined;
   // A restore may write pages before their key, and after a RENAME the key may be in another group.
   if (keys.restore.marker !== undefined || groupOfOwner(owner, counts, header) !== group) return undefined;
   const found = keys.get(owner);
-  return found !== undefined && linkOf(found.value) === id ? undefined : pagesOf(keys, id);
+  return found !== undefined && linkOf(found.value) === pages.id ? undefined : keys.inOrder(pages.range);
 }
 
 /** An entry's header may be from before the cut, so its count holds only until the first split. */
@@ -127,21 +129,18 @@ function groupOfOwner(key: Uint8Array, counts: Counts | undefined, header: Entry
 
 /** The pages to free with a retention record; undefined if the record stays. */
 function retainedPages(
-  keys: Keyspace,
+  keys: StoredKeys,
   record: KeyAndRecord,
   purges: readonly Purge[],
 ): Iterable<KeyAndRecord> | undefined {
   const { id, owner } = decodeRetention(record);
   const purge = purges.findLast((each) => isInRange(each, owner));
   if (purge === undefined) return undefined;
+  const pages = new Attachments(id);
   // A shorter id would name the pages of other collections too.
-  if (id.length !== ATTACHMENT_ID_BYTES || isInUse(keys, id)) return [];
-  if (record.version < purge.revision) return pagesOf(keys, id);
+  if (id.length !== ATTACHMENT_ID_BYTES || pages.isInUse(keys)) return [];
+  if (record.version < purge.revision) return keys.inOrder(pages.range);
   // A gateway may retain an earlier deletion after the purge. It then writes only the record and the retained head.
-  const [first = record, second = first] = pagesOf(keys, id);
-  return second.version < purge.revision ? pagesOf(keys, id) : undefined;
-}
-
-function pagesOf(keys: Keyspace, id: string): Iterable<KeyAndRecord> {
-  return keys.inOrder(keysWith(keyOfId('attachment', id)));
+  const [first = record, second = first] = keys.inOrder(pages.range);
+  return second.version < purge.revision ? keys.inOrder(pages.range) : undefined;
 }
