@@ -16,7 +16,7 @@ import type { Fence } from '../../simulations/src/world/process.ts';
 import { SHORTEST_TURN_US } from '../../simulations/src/world/process.ts';
 import type { RandomStream } from '../../simulations/src/world/random-stream.ts';
 import type { World } from '../../simulations/src/world/world.ts';
-import { realTimers } from '../../packages/client/src/adapters/real-timers.ts';
+import { realTimers } from '../../packages/client/src/adapters/system-clock.ts';
 
 const WAIT_MS_MAX = 300_000;
 

@@ -3,7 +3,7 @@ import { mock } from 'node:test';
 import { startTestCluster } from '@kvorum/testing';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FakeServer } from '@kvorum/test-support/fake-server';
-import type { realTimers as loadedTimers } from '../src/adapters/real-timers.ts';
+import type { realTimers as loadedTimers } from '../src/adapters/system-clock.ts';
 import { SystemClock } from '../src/adapters/system-clock.ts';
 import { connect } from '../src/index.ts';
 
@@ -45,7 +45,7 @@ describe.each([
   it('timers fire and can be cancelled if the fakes were installed before the import', async () => {
     onTestFinished(uninstall);
     install();
-    const url = '../src/adapters/real-timers.ts?' + crypto.randomUUID();
+    const url = '../src/adapters/system-clock.ts?' + crypto.randomUUID();
     const { realTimers } = (await import(url)) as { realTimers: typeof loadedTimers };
     const cancelled = vi.fn();
     realTimers.setTimeout(cancelled, 1).close();

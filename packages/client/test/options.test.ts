@@ -1,9 +1,8 @@
 /** Large timeouts. */
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { FakeServer } from '@kvorum/test-support/fake-server';
-import type { RealTimer } from '../src/adapters/real-timers.ts';
-import { realTimers } from '../src/adapters/real-timers.ts';
-import { SystemClock } from '../src/adapters/system-clock.ts';
+import type { RealTimer } from '../src/adapters/system-clock.ts';
+import { realTimers, SystemClock } from '../src/adapters/system-clock.ts';
 import type { Client } from '../src/index.ts';
 import { connect } from '../src/index.ts';
 

@@ -1,6 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { realTimers } from '../src/adapters/real-timers.ts';
-import { SystemClock } from '../src/adapters/system-clock.ts';
+import { realTimers, SystemClock } from '../src/adapters/system-clock.ts';
 
 test('an overdue timer fires without a negative delay, of which Node.js 22 warns', async () => {
   const setTimeout = vi.spyOn(realTimers, 'setTimeout');

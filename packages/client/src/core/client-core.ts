@@ -8,7 +8,7 @@
  * after `close`.
  */
 import type { Address, Layout, NodeId, ReplyBody, RequestBody, Version } from '@kvorum/common';
-import { commandBytes, getBytes, groupOfKey, isQuery, KvorumError } from '@kvorum/common';
+import { commandBytes, getBytes, groupOfKey, isQuery, KvorumError, operationTypes } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
 import { definitionOf, splitsOf } from '@kvorum/common/internal';
 import { admissionProblem, routed } from './data-path/admission.ts';
@@ -292,6 +292,8 @@ export class ClientCore {
   /** Returns false if the call is invalid, and has failed. */
   #admit(call: Call, layout: Layout): boolean {
     call.splits = call.address?.splits ?? splitsOf(layout);
+    // The API has validated the arguments of a basic operation.
+    if (operationTypes.has(call.operation.type)) return true;
     const problem = admissionProblem(call, layout);
     if (problem !== undefined) this.#tasks.end(call, failure(problem.code, problem.message, false));
     else call.operation = routed(call.operation, layout);

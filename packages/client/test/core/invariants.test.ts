@@ -67,10 +67,9 @@ describe('a write', () => {
 
   it.each(['lose-reply', 'silence', 'outcome-unknown'] as const)('never ends as not-applied after %s', (fault) => {
     vi.spyOn(Retries.prototype, 'retry').mockImplementation((task) => void (task.maybeApplied = false));
-    plant(Retries, 'beginAttempt', (beginAttempt, task, ...rest) => {
-      const target = beginAttempt(task, ...rest);
-      task.attemptEndsMs = task.attemptStartMs + 100;
-      return target;
+    plant(WritePath, 'attempt', (attempt, task, channel) => {
+      attempt(task, channel);
+      if (task.attempt !== undefined) task.attemptEndsMs = task.attemptStartMs + 100;
     });
     expectViolation('a possibly executed command never ends as not-applied', () => put(1, [fault]));
   });

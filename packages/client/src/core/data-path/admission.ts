@@ -3,17 +3,16 @@
  * accept, fails alone instead of disturbing its batch.
  */
 import type { Layout, Problem } from '@kvorum/common';
-import { defaultLimits, hasLeader, operationProblem, operationTypes, tagProblem, unwrapped } from '@kvorum/common';
+import { defaultLimits, hasLeader, operationProblem, tagProblem, unwrapped } from '@kvorum/common';
 import type { Steps } from '@kvorum/common/internal';
 import { groupsOfSteps } from '@kvorum/common/internal';
 import type { Call, Operation } from '../state/task.ts';
 
-/** Basic operations pass unchecked: the API has validated their arguments, and they are the hot path. */
+/** Returns why the operation must not be sent. Basic operations need no such check. */
 export function admissionProblem(
   { operation, address }: Pick<Call, 'operation' | 'address'>,
   layout: Layout,
 ): Problem | undefined {
-  if (operationTypes.has(operation.type)) return undefined;
   const group = address?.group ?? 0;
   if (group >= layout.groups.length) return { code: 'bad-request', message: `the cluster has no group ${group}` };
   return operationProblem(operation, defaultLimits) ?? (hasLog(layout) ? undefined : tagProblem(layout, operation));

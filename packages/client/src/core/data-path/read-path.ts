@@ -5,10 +5,9 @@
  * Stateless: a read's progress is in its task. Invariants: a reply older than the task's `minRevision` is never
  * returned; a result's revision is recorded before its caller runs.
  */
-import type { GroupRequest, Layout, NodeId, RequestBody } from '@kvorum/common';
-import { isReadReply } from '@kvorum/common';
+import type { GetBlock, GroupRequest, Layout, NodeId, Query, RequestBody } from '@kvorum/common';
+import { Arena, encodeGets, isReadReply, KvorumError } from '@kvorum/common';
 import { withinShare } from '@kvorum/common/internal';
-import { queryOf } from './block-request.ts';
 import type { Channels } from '../routing/channels.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
 import type { Hedges } from './hedges.ts';
@@ -21,9 +20,12 @@ import type { Refused, Retries, RetriesHost } from './retries.ts';
 import type { ClientPorts } from '../routing/client-ports.ts';
 import type { Routes } from '../routing/routes.ts';
 import type { Call, Task } from '../state/task.ts';
-import { isUnderWay, openOf, splitsOfTask } from '../state/task.ts';
+import { beginAttempt, isUnderWay, openOf, splitsOfTask } from '../state/task.ts';
 import type { Tasks } from './tasks.ts';
 import { OLDER_STATE } from '../routing/token-check.ts';
+
+/** The memory of encoded gets, which become garbage roughly in order as their replies arrive. */
+const arena = new Arena({ inOrder: true });
 
 export class ReadPath {
   readonly #ports: ClientPorts;
@@ -71,9 +73,9 @@ export class ReadPath {
   #send(task: Task, channel: GroupChannel, request: GroupRequest): void {
     const nowMs = this.#ports.clock.monotonicMs();
     const isLocal = request.type === 'local-read';
-    const route = isLocal ? this.#routes.readerOf(channel, nowMs) : this.#routes.target(channel);
-    const target = this.#retries.beginAttempt(task, channel, route);
-    if (target === undefined) return;
+    const target = isLocal ? this.#routes.readerOf(channel, nowMs) : this.#routes.target(channel);
+    if (target instanceof KvorumError) return this.#retries.onUnreachable(task, channel, target);
+    beginAttempt(task, target.link, nowMs);
     const body: RequestBody = { type: 'group', forward: target.forward, request };
     const { calls } = task;
     const onAnswer = (node: NodeId, answer: Answer): void => this.#onAnswer(task, calls, channel, node, answer);
@@ -150,4 +152,11 @@ export class ReadPath {
     // The reply reached its size limit. The remaining gets go in batches of the size that has fitted.
     if (isUnderWay(task)) this.#tasks.split(task, Math.max(1, found.length));
   }
+}
+
+/** Returns the query for a batch of reads. A batch of several calls has only gets. */
+function queryOf(calls: readonly Call[]): Query | GetBlock {
+  if (calls.length === 1) return (calls[0] as Call).operation as Query;
+  const keys = calls.map(({ operation }) => operation.key);
+  return encodeGets(keys, arena);
 }

@@ -8,9 +8,8 @@ import { groupOfKey } from '@kvorum/common';
 import { checkInvariant, splitsOf } from '@kvorum/common/internal';
 import { GroupSplitError } from '../routing/addresses.ts';
 import type { Call, Task } from '../state/task.ts';
-import { hasUnrefusedSend, isOpen, isUnderWay } from '../state/task.ts';
+import { hasUnrefusedSend, isOpen, isUnderWay, travelsAlone } from '../state/task.ts';
 import { routed } from './admission.ts';
-import { travelsAlone } from './blocks.ts';
 import type { Tasks } from './tasks.ts';
 import { mark } from '../marks.ts';
 

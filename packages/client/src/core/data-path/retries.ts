@@ -5,19 +5,18 @@
  * State: the tasks that share a back-off timer. Invariant: `maybeApplied` is set on a task that may have reached a node
  * which did not refuse it.
  */
-import type { NodeId, Problem } from '@kvorum/common';
-import { formatAddress, isQuery, KvorumError } from '@kvorum/common';
+import type { KvorumError, NodeId, Problem } from '@kvorum/common';
+import { formatAddress, isQuery } from '@kvorum/common';
 import { hasPhrase } from '@kvorum/common/internal';
-import { travelsAlone } from './blocks.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
 import type { Hedges } from './hedges.ts';
 import { mark } from '../marks.ts';
 import type { Answer } from '../links/node-link.ts';
 import type { ClientPorts } from '../routing/client-ports.ts';
-import type { Routes, Target } from '../routing/routes.ts';
+import type { Routes } from '../routing/routes.ts';
 import { resendDelayMs } from '../routing/client-ports.ts';
 import type { Call, Task } from '../state/task.ts';
-import { operationOf } from '../state/task.ts';
+import { operationOf, travelsAlone } from '../state/task.ts';
 import type { Tasks } from './tasks.ts';
 
 export type Refused = Problem & { readonly leader?: NodeId; readonly retryAfterMs?: number };
@@ -47,17 +46,10 @@ export class Retries {
     this.#host = host;
   }
 
-  /** Counts an attempt and starts its timeout. If no node is reachable, schedules a retry and returns undefined. */
-  beginAttempt(task: Task, channel: GroupChannel, target: Target | KvorumError): Target | undefined {
+  /** Counts an attempt that has found no reachable node. */
+  onUnreachable(task: Task, channel: GroupChannel, { message }: KvorumError): void {
     task.attempts += 1;
-    if (target instanceof KvorumError) {
-      this.retry(task, channel, target.message);
-      return undefined;
-    }
-    task.attemptStartMs = this.#ports.clock.monotonicMs();
-    task.attemptEndsMs = task.attemptStartMs + target.link.patienceMs;
-    task.link = target.link;
-    return target;
+    this.retry(task, channel, message);
   }
 
   onLost(task: Task, channel: GroupChannel, node: NodeId, answer: Extract<Answer, { type: 'lost' }>): void {

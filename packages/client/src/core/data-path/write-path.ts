@@ -6,10 +6,19 @@
  * is resent only with the same session and sequence. If that session has expired, the command fails with an unknown
  * outcome. No attempt starts after the command's idempotency key has expired.
  */
-import type { Clock, CommandResult, GroupReply, NodeId, Problem, Served } from '@kvorum/common';
-import { failureText, nodeName, operationTypes } from '@kvorum/common';
+import type {
+  Clock,
+  Command,
+  CommandBlock,
+  CommandResult,
+  ExecuteRequest,
+  GroupReply,
+  NodeId,
+  Problem,
+  Served,
+} from '@kvorum/common';
+import { Arena, encodeCommands, failureText, KvorumError, nodeName, operationTypes } from '@kvorum/common';
 import { breachText, checkInvariant, reasonOf } from '@kvorum/common/internal';
-import { BlockRequest } from './block-request.ts';
 import type { Channels } from '../routing/channels.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
 import { mark } from '../marks.ts';
@@ -21,7 +30,7 @@ import type { Routes } from '../routing/routes.ts';
 import { SessionOpener } from '../routing/session-opener.ts';
 import { resultFor, standInFor } from './stand-in.ts';
 import type { Call, Task } from '../state/task.ts';
-import { hasUnrefusedSend, isOpen, isUnderWay } from '../state/task.ts';
+import { beginAttempt, hasUnrefusedSend, isOpen, isUnderWay, openOf, reservationOf } from '../state/task.ts';
 import type { Tasks } from './tasks.ts';
 import { failure } from './tasks.ts';
 
@@ -29,6 +38,44 @@ type Results = Extract<GroupReply, { type: 'results' }>;
 
 const KEY_EXPIRED =
   'the idempotency key has expired, so the write is no longer sent: the cluster may have forgotten an earlier attempt, whose outcome stays unknown';
+
+/** The memory of encoded commands, which become garbage roughly in order as their replies arrive. */
+const arena = new Arena({ inOrder: true });
+
+/**
+ * One attempt to send a block of commands. It is encoded only when it is sent, which may be after connecting, so a call
+ * that is cancelled before then is left out.
+ */
+class BlockRequest implements ExecuteRequest {
+  readonly type = 'execute';
+  readonly group: number;
+  readonly splits: number;
+  readonly session: number;
+  readonly floor: number;
+  readonly after: number;
+  readonly reservation: number | undefined;
+  /** The calls of the block. After encoding, only those that were sent, in the order of the reply's results. */
+  calls: readonly Call[];
+  #commands: CommandBlock | undefined;
+
+  constructor({ group, session, floor, after }: Omit<ExecuteRequest, 'type' | 'commands'>, calls: readonly Call[]) {
+    this.group = group;
+    this.splits = (calls[0] as Call).splits;
+    this.session = session;
+    this.floor = floor;
+    this.after = after;
+    this.reservation = reservationOf((calls[0] as Call).operation);
+    this.calls = calls;
+  }
+
+  get commands(): CommandBlock {
+    if (this.#commands !== undefined) return this.#commands;
+    this.calls = openOf(this.calls);
+    const numbered = this.calls.map(({ sequence, operation }) => ({ sequence, command: operation as Command }));
+    this.#commands = encodeCommands(numbered, arena);
+    return this.#commands;
+  }
+}
 
 export class WritePath {
   readonly #clock: Clock;
@@ -60,8 +107,9 @@ export class WritePath {
     if (session === undefined) return;
     const isResent = hasUnrefusedSend(task);
     checkInvariant(!isResent || task.place === place, 'a possibly executed command keeps its session and sequence');
-    const target = this.#retries.beginAttempt(task, channel, this.#routes.target(channel));
-    if (target === undefined) return;
+    const target = this.#routes.target(channel);
+    if (target instanceof KvorumError) return this.#retries.onUnreachable(task, channel, target);
+    beginAttempt(task, target.link, this.#clock.monotonicMs());
     const { group, floor } = channel;
     const request = new BlockRequest({ group, session, floor, after: this.#channels.highestRevision }, task.calls);
     task.attempt = target.link.request({ type: 'group', forward: target.forward, request }, (answer) =>

@@ -226,3 +226,16 @@ export function mayBeApplied(task: Task): boolean {
 export function hasUnrefusedSend({ unrefused }: Task): boolean {
   return unrefused?.sent === true;
 }
+
+/** Whether the call is a transaction across groups. */
+export function travelsAlone({ operation }: Call): boolean {
+  return unwrapped(operation).type === 'distributed';
+}
+
+/** Counts an attempt over the link, and starts its timeout. */
+export function beginAttempt(task: Task, link: NodeLink, nowMs: number): void {
+  task.attempts += 1;
+  task.attemptStartMs = nowMs;
+  task.attemptEndsMs = nowMs + link.patienceMs;
+  task.link = link;
+}
