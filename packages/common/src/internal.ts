@@ -41,7 +41,15 @@ export {
 export { LEASE_HELD_SHARE } from './key-value/leases.ts';
 export { isSpaceRefusal } from './errors/errors.ts';
 export type { ViolationReporter } from './invariants.ts';
-export { checkInvariant, InvariantViolation, isStrictMode, reportViolationsTo, withStrictMode } from './invariants.ts';
+export {
+  checkInvariant,
+  invariant,
+  InvariantViolation,
+  isStrictMode,
+  reportViolationsTo,
+  strictInvariant,
+  withStrictMode,
+} from './invariants.ts';
 export { isLoopback, nodeNames } from './ids.ts';
 export { definitionOfCommand, definitionOfResult } from './key-value/commands.ts';
 export {

@@ -48,6 +48,16 @@ export function reportViolationsTo(candidate: ViolationReporter): void {
   reporter ??= candidate;
 }
 
+/** The assertion of the protocols. A violation throws, so that the process stops before it does harm. */
+export function invariant(holds: boolean, message: string): asserts holds {
+  if (!holds) throw new InvariantViolation(message);
+}
+
+/** Like `invariant`, but only in strict mode. */
+export function strictInvariant(holds: boolean, message: string): void {
+  if (isStrictMode()) invariant(holds, message);
+}
+
 /** Throws in strict mode. Otherwise reports the violation and returns, because a throw could crash an application. */
 export function checkInvariant(holds: boolean, invariant: string): void {
   if (!holds) onViolation(invariant);

@@ -6,7 +6,7 @@ export type { Entry } from './entry.ts';
 export { entryBytes, readEntries, viewEntries, writeEntries } from './entry.ts';
 export type { FailureDetectorOptions, RoundEnd } from './failure-detector.ts';
 export { FailureDetector } from './failure-detector.ts';
-export { invariant, InvariantViolation } from './invariant.ts';
+export { invariant, InvariantViolation } from '@kvorum/common/internal';
 export type { LastWriterWinsTypes } from './lab/last-writer-wins/last-writer-wins.ts';
 export { LastWriterWins, lastWriterWinsCodec } from './lab/last-writer-wins/last-writer-wins.ts';
 export { Log } from './log.ts';

@@ -7,7 +7,7 @@
 import { fnv1a } from '@kvorum/common';
 import type { Entry } from './entry.ts';
 import { entryBytes } from './entry.ts';
-import { strictInvariant } from './invariant.ts';
+import { strictInvariant } from '@kvorum/common/internal';
 
 /**
  * The number of entries in a log's fingerprint, and of the bytes at the start of each, which identify the senders of

@@ -1,6 +1,6 @@
 /** Rules 11, 13, 14 and 16: definite refusals, sparse ids, small groups, stop-signs. */
 import { describe, expect, it } from 'vitest';
-import { InvariantViolation } from '../src/invariant.ts';
+import { InvariantViolation } from '@kvorum/common/internal';
 import { SequencePaxos } from '../src/sequence-paxos/sequence-paxos.ts';
 import { Cluster, stopSign } from './cluster.ts';
 import { defaultProtocolLimits } from '../src/protocol-limits.ts';

@@ -31,7 +31,8 @@ export function groupOfKey(
   start = 0,
   end = key.length,
 ): GroupId {
-  return groupOfHash(keyHash(layout, key, start, end), partitionCount(layout), layout.formerCounts);
+  const partitions = partitionCount(layout);
+  return partitions === 1 ? 1 : groupOfHash(keyHash(layout, key, start, end), partitions, layout.formerCounts);
 }
 
 /** Returns the hash of the part of a key that determines its group. */

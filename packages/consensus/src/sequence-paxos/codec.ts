@@ -1,16 +1,13 @@
 /** The wire and disk encoding of Sequence Paxos. */
 import type { LogCodec } from '../replicated-log.ts';
 import { readBallot, writeBallot } from './ballot.ts';
-import { readMessage, writeMessage } from './messages.ts';
+import { entriesIn, readMessage, writeMessage } from './messages.ts';
 import type { SequencePaxosTypes } from './types.ts';
 
 export const sequencePaxosCodec: LogCodec<SequencePaxosTypes> = {
   writeMessage,
   readMessage,
-  entriesIn(message) {
-    if (message.type === 'promise') return message.suffix;
-    return 'entries' in message ? message.entries : [];
-  },
+  entriesIn,
   writeHardState(writer, hardState) {
     writeBallot(writer, hardState.promisedBallot);
     writeBallot(writer, hardState.acceptedBallot);

@@ -16,7 +16,7 @@ import { ReadRounds } from '../read-rounds.ts';
 import type { Ballot } from './ballot.ts';
 import { compareBallots, sameBallot } from './ballot.ts';
 import type { Entry } from '../entry.ts';
-import { invariant } from '../invariant.ts';
+import { invariant } from '@kvorum/common/internal';
 import { differs } from '../log.ts';
 import type { Message } from './messages.ts';
 import { majorityOf, sortDescending } from '../quorum.ts';

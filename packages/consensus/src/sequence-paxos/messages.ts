@@ -237,3 +237,8 @@ export function readMessageBody(reader: Reader, type: Message['type']): Message 
     }
   }
 }
+
+export function entriesIn(message: Message): readonly Entry[] {
+  if (message.type === 'promise') return message.suffix;
+  return 'entries' in message ? message.entries : [];
+}

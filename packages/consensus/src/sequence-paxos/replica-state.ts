@@ -7,7 +7,7 @@
  */
 import { mark } from '../marks.ts';
 import type { Entry } from '../entry.ts';
-import { invariant, InvariantViolation, strictInvariant } from '../invariant.ts';
+import { invariant, InvariantViolation, strictInvariant } from '@kvorum/common/internal';
 import { Log } from '../log.ts';
 import type { Configuration, Persist } from '../replicated-log.ts';
 import { formatTerm } from '../replicated-log.ts';

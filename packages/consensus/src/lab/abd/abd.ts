@@ -14,7 +14,7 @@
  * 1997).
  */
 import type { NodeId } from '@kvorum/common';
-import { invariant } from '../../invariant.ts';
+import { invariant } from '@kvorum/common/internal';
 import { majorityOf } from '../../quorum.ts';
 import { Cells } from '../registers/cells.ts';
 import { Mailbox } from '../registers/mailbox.ts';

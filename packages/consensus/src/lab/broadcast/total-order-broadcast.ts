@@ -16,7 +16,7 @@
  * without messages.
  */
 import type { NodeId } from '@kvorum/common';
-import { invariant } from '../../invariant.ts';
+import { invariant } from '@kvorum/common/internal';
 import { Cells } from '../registers/cells.ts';
 import { Mailbox } from '../registers/mailbox.ts';
 import type { Timestamp } from '../registers/timestamp.ts';

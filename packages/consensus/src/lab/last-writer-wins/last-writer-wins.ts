@@ -15,7 +15,7 @@ import type { NodeId, Reader, Writer } from '@kvorum/common';
 import { FRAME_BYTES_MAX, murmur3, readKind, Writer as Bytes } from '@kvorum/common';
 import type { Cell } from '../abd/messages.ts';
 import { emptyCell, readCell, writeCell } from '../abd/messages.ts';
-import { invariant } from '../../invariant.ts';
+import { invariant } from '@kvorum/common/internal';
 import { Cells } from '../registers/cells.ts';
 import { Mailbox } from '../registers/mailbox.ts';
 import type { Reserved } from '../registers/timestamp.ts';

@@ -33,7 +33,7 @@
  *   every member promises. A leader without a quorum rejects requests but leads until it is deposed.
  */
 import type { NodeId } from '@kvorum/common';
-import { invariant } from '../../invariant.ts';
+import { invariant } from '@kvorum/common/internal';
 import type { LogLimits } from '../../protocol-limits.ts';
 import { defaultProtocolLimits } from '../../protocol-limits.ts';
 import { Outbox } from '../../outbox.ts';

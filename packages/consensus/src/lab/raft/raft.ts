@@ -21,7 +21,7 @@
  */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../../entry.ts';
-import { invariant } from '../../invariant.ts';
+import { invariant } from '@kvorum/common/internal';
 import type { LogLimits } from '../../protocol-limits.ts';
 import { defaultProtocolLimits } from '../../protocol-limits.ts';
 import { Outbox } from '../../outbox.ts';

@@ -3,7 +3,7 @@
  * Ordering of Events in a Distributed System", 1978). ABD calls them tags, Paxos ballots.
  */
 import type { NodeId, Reader, Writer } from '@kvorum/common';
-import { invariant } from '../../invariant.ts';
+import { invariant } from '@kvorum/common/internal';
 
 /** The counter and the node id, packed into one number that sorts as the pair does. 0 precedes all timestamps. */
 export type Timestamp = number;

@@ -7,7 +7,7 @@
  */
 import type { NodeId } from '@kvorum/common';
 import type { Entry } from '../../entry.ts';
-import { invariant } from '../../invariant.ts';
+import { invariant } from '@kvorum/common/internal';
 import type { Outbox } from '../../outbox.ts';
 import type { Effects, Input, Refusal, ReplicatedLog, Term } from '../../replicated-log.ts';
 import type { TermLogMessage } from './messages.ts';

@@ -7,7 +7,7 @@
  * `sendAfterPersist` in the same step cannot outrun what it depends on.
  */
 import type { Entry } from '../../entry.ts';
-import { invariant, strictInvariant } from '../../invariant.ts';
+import { invariant, strictInvariant } from '@kvorum/common/internal';
 import { Log } from '../../log.ts';
 import type { Persist, RecoveredLog } from '../../replicated-log.ts';
 import type { TermRun } from './terms.ts';
