@@ -166,6 +166,7 @@ export class RequestDispatcher {
   /** Returns the reply to a request that its sender may not make. */
   #authorize(body: RequestBody, link: ClientLink): ReplyBody | undefined {
     const { access, local } = this.#handlers;
+    if (access.isOpen && link.credential.type === 'anonymous' && body.type !== 'access') return undefined;
     const prefixes = access.tokenOf(link.credential)?.prefixes;
     if (body.type !== 'group' || prefixes === undefined || prefixes.length === 0) return access.authorize(link, body);
     const { request } = body;

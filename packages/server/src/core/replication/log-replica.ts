@@ -524,6 +524,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
         this.#onRoundEnd();
         this.#reads.onHeartbeatRound();
         this.credit.onHeartbeatRound();
+        this.#time.reconsiderHistory();
         return;
       }
       case 'transfer-leader':
@@ -536,6 +537,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
         });
         return;
       case 'flushed':
+        this.#time.reconsiderHistory();
         if (this.#state.awaitsReload && !this.#state.hasUnflushed) this.#reloadAfterCut();
         this.#compact(input.retainFrom, input.dropsBelow ?? 0);
         return;

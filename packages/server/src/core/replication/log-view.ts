@@ -1,7 +1,5 @@
 /** A replicated log as the node and the checkers read it. */
 import type { Entry, LogTypes, ReplicatedLog } from '@kvorum/consensus';
-import type { Elapsed } from '../state/batch.ts';
-import { elapsedIn } from '../state/batch.ts';
 import type { LogView } from './replication-protocol.ts';
 
 export function logViewOf<T extends LogTypes>(log: ReplicatedLog<T>): LogView {
@@ -33,16 +31,4 @@ export function logViewOf<T extends LogTypes>(log: ReplicatedLog<T>): LogView {
 export function entriesAfter<T extends LogTypes>(log: ReplicatedLog<T>, count: number): readonly Entry[] {
   const { compactedIndex, logLength } = log;
   return log.entries(Math.min(Math.max(count, compactedIndex), logLength), logLength);
-}
-
-/** Sums the time that the entries carry. A stop-sign carries none. */
-export function elapsedInAll(entries: readonly Entry[]): Elapsed {
-  const sum = { elapsedMs: 0, outageMs: 0 };
-  for (const { kind, payload } of entries) {
-    if (kind !== 'command') continue;
-    const { elapsedMs, outageMs } = elapsedIn(payload);
-    sum.elapsedMs += elapsedMs;
-    sum.outageMs += outageMs;
-  }
-  return sum;
 }

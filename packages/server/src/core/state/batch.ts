@@ -28,7 +28,7 @@ import {
   writeCommandBlock,
   Writer,
 } from '@kvorum/common';
-import { AUTHOR_BYTES_MAX, hasRule, SPLITS_MAX } from '@kvorum/common/internal';
+import { AUTHOR_BYTES_MAX, hasRule, shareOf, SPLITS_MAX } from '@kvorum/common/internal';
 import type { CutCommand } from './cut-command.ts';
 import { readCounts, readCut, writeCounts, writeCut } from './cut-command.ts';
 import { readPrefixes, writePrefixes } from './token-prefixes-codec.ts';
@@ -107,6 +107,14 @@ export interface EntryHeader {
   readonly ignoresTags?: boolean | undefined;
   /** The most log time for which the entry sweeps (sweep-pace.ts). It needs cluster version 8, and ends the entry. */
   readonly sweepMsMax?: number | undefined;
+}
+
+/**
+ * The group's share of a limit on which replicas must agree. The entry's header alone decides it, so an old log replays
+ * with its old limits. A later entry may have a lower limit than an earlier one.
+ */
+export function shareIn(header: EntryHeader | undefined, limit: number): number {
+  return header !== undefined && hasRule(header, 'sharedLimits') ? shareOf(limit, Math.max(1, header.shares)) : limit;
 }
 
 export interface Batch extends Elapsed {

@@ -180,7 +180,7 @@ export function loadTables(
 function hasOnlyPlainKeys(tables: LoadedTables, now: LogTime): boolean {
   const { keys, leases, results, intents, indexes, purges, discards, optional } = tables;
   if (keys.timers.size + leases.size + results.size + intents.size + indexes.bytes > 0) return false;
-  if (purges.isSweeping || discards.isSweeping) return false;
+  if (purges.isSweeping || discards.isSweeping || keys.restore.isUnfinished) return false;
   return optional.every((table) => !table.unflushedBytes && (table.dueInMs?.(now) ?? Infinity) === Infinity);
 }
 
@@ -303,7 +303,7 @@ export class KeyValueMachine implements StateMachine {
 
   /** Whether the group serves only what restore-gate.ts allows. */
   get hasExclusiveRestore(): boolean {
-    return this.#tables.keys.restore.isExclusive;
+    return !this.isPlain && this.#tables.keys.restore.isExclusive;
   }
 
   /** Whether the group has a key with a TTL, or a lease. */
@@ -376,13 +376,15 @@ export class KeyValueMachine implements StateMachine {
     context.isLarge = false;
     this.#unflushedBytes = undefined;
     // A put is not decoded, so that it allocates nothing.
-    const isPlainPut = cursor.type === 'put' && context.prefixes === undefined && !keys.restore.isExclusive;
+    const isPlainPut = cursor.type === 'put' && context.prefixes === undefined && !this.hasExclusiveRestore;
     if (isPlainPut && (this.isPlain || intents.size === 0 || !intents.isLocked(keyLock(keyOf(cursor))))) {
+      if (!this.isPlain) keys.indexPut(cursor, context);
       keys.put(cursor, version, context);
       return { type: 'written', version };
     }
     if (context.workBytes > workBytesMax(cursor.type)) return { type: 'not-executed', ...tooMuchWork };
     context.isLarge = cursor.end - cursor.start > ORDINARY_COMMAND_BYTES_MAX && !isBasicType(cursor.type);
+    if (this.isPlain) keys.beginLogEntry(context);
     this.#tables.isPlain = false;
     const execution = execute(this.#tables, cursor.decode(), version, context);
     if (execution.type === 'mismatch') this.#mismatchBytes += execution.value?.length ?? 0;
@@ -402,7 +404,8 @@ export class KeyValueMachine implements StateMachine {
     const { history, overdue, indexes } = this.#tables;
     const putsRead = history.recorder.mayPutsRead || (!this.isPlain && overdue.mayExist);
     // Few puts concern an index, so while the disk is fast, only a sample of the blocks is searched for them.
-    if (commands.hasOnlyPuts === true && !putsRead && (indexes.size === 0 || !probe.takeSample())) return;
+    if (commands.hasOnlyPuts === true && !putsRead && (this.isPlain || indexes.size === 0 || !probe.takeSample()))
+      return;
     for (const cursor = new CommandCursor(commands); cursor.next();) {
       const { type, start, end } = cursor;
       if (type === 'put' && !putsRead && !indexes.mayConcern(cursor.bytes, cursor.keyStart, cursor.keyEnd)) continue;
@@ -450,9 +453,9 @@ export class KeyValueMachine implements StateMachine {
     const { revision } = context;
     this.#unflushedBytes = undefined;
     this.#mismatchBytes = 0;
-    keys.beginLogEntry(context);
     history.begin(context);
     this.#tables.isPlain ||= hasOnlyPlainKeys(this.#tables, context);
+    if (!this.isPlain) keys.beginLogEntry(context);
     // If the entry has no room for expiry, even an empty table reports it as cut.
     if (this.isPlain && context.expiredKeysMax > 0 && context.tombstoneBytesLeft > 0) return overdue.begin(context);
     purges.step(context);

@@ -113,6 +113,7 @@ export class Keyspace {
     return (this.#unchangedAfter[scope] ??= current);
   }
 
+  /** Called once per entry, unless the group stays plain throughout it. */
   beginLogEntry({ header }: ApplyContext): void {
     this.restore.beginLogEntry(header);
     this.#indexRules.beginLogEntry();
@@ -169,17 +170,18 @@ export class Keyspace {
     }
   }
 
+  /** Applies the rules of indexes to a plain put, before `put`. */
+  indexPut({ bytes, keyStart, keyEnd, valueBytes, end }: CommandCursor, context: ApplyContext): void {
+    if (!this.indexes.mayConcern(bytes, keyStart, keyEnd)) return;
+    const change = { key: bytes.subarray(keyStart, keyEnd), value: bytes.subarray(end - valueBytes, end) };
+    this.#applyIndexRules([change], NONE, context);
+  }
+
   /** Applies a plain put, which is still encoded. */
   put({ bytes, keyStart, keyEnd, valueBytes, end }: CommandCursor, version: Version, context: ApplyContext): void {
     const history = this.#history;
     // The encoding of a put ends with its value.
     const start = end - valueBytes;
-    if (this.indexes.mayConcern(bytes, keyStart, keyEnd))
-      this.#applyIndexRules(
-        [{ key: bytes.subarray(keyStart, keyEnd), value: bytes.subarray(start, end) }],
-        NONE,
-        context,
-      );
     let defers = false;
     if (history.admit(version, bytes, keyStart, keyEnd)) {
       const reads = history.readsPrevious(bytes, keyStart, keyEnd, true);

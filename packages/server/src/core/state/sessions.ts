@@ -13,7 +13,7 @@ import { mark } from '../support/marks.ts';
 import type { Flush } from '../storage/record-span.ts';
 import type { StateRecord } from '../storage/storage-ports.ts';
 import type { EntryHeader } from './batch.ts';
-import { shareIn } from './entry-shares.ts';
+import { shareIn } from './batch.ts';
 import { isErased } from './erased-reply.ts';
 import type { Invariants } from './invariants.ts';
 import { KeptReplies } from './kept-replies.ts';

@@ -9,7 +9,7 @@
  * State: the interval that followed from the last entry. It only tells a leader when to tick.
  */
 import type { EntryHeader } from './batch.ts';
-import { shareIn } from './entry-shares.ts';
+import { shareIn } from './batch.ts';
 import type { ApplyContext } from './state-machine.ts';
 
 const STEP_MS = 25;

@@ -2,7 +2,7 @@
  * Finds out whether this node's disk is much slower than those of its group peers. A replica applies only what its own
  * WAL holds, so such a leader delays every write, although the others form a fast majority.
  *
- * 1. After a second whose syncs took more than `SLOW_MS` (sync-times.ts), the node asks its peers for their _sync
+ * 1. After a second whose syncs took more than `SLOW_MS` (`SyncTimes`), the node asks its peers for their _sync
  *    time_: the second highest figure of the recent seconds, which ignores a single stall.
  * 2. The disk is _slow_ once `SLOW_SECONDS` recent figures exceed `SLOW_MS`, and `SLOW_RATIO` times the sync time that
  *    most live peers achieve. It stays so until its sync time is within half of that limit, or for as long as no peer
@@ -19,12 +19,12 @@ import type { NodeStatus } from '@kvorum/common/internal';
 import type { PeerMessage, PeerMessageOf } from '../../messages/peer-protocol.ts';
 import type { Heartbeats } from './heartbeats.ts';
 import type { ReadStalls } from './read-stalls.ts';
-import { SyncTimes } from './sync-times.ts';
 
 const SLOW_MS = 100;
 const SLOW_RATIO = 4;
 const SLOW_SECONDS = 4;
 const SECOND_MS = 1000;
+export const SYNC_WINDOW_MS = 20_000;
 /** A peer's disk counts as slow until this many of its requests are missing. */
 const MISSED_REQUESTS_MAX = 3;
 
@@ -141,5 +141,45 @@ export class DiskSpeed {
   #warn(facts: string): void {
     const message = `the disk is slow: ${facts}. This node lets others lead; check the disk of the data directory`;
     this.#logger.warn(message, { event: 'disk.slow', ...this.status });
+  }
+}
+
+/**
+ * How long this node's WAL syncs took, for each of the last seconds. A second's figure is the mean of its syncs, each
+ * weighted by its duration, because a write is that much likelier to wait for a long one. For example, a stall of
+ * 800 ms among a hundred syncs of 2 ms gives 640 ms, where the plain mean would hide it.
+ *
+ * State: the sums of the current second, and the recent figures. Invariant: a sync counts in one second only, however
+ * long it took.
+ */
+class SyncTimes {
+  #sumMs = 0;
+  #sumOfSquares = 0;
+  readonly #seconds: { readonly endMs: number; readonly syncMs: number }[] = [];
+
+  add(ms: number): void {
+    this.#sumMs += ms;
+    this.#sumOfSquares += ms * ms;
+  }
+
+  /** Ends a second, and returns its figure; 0 if no sync completed in it. */
+  endSecond(nowMs: number): number {
+    const syncMs = this.#currentMs();
+    this.#sumMs = 0;
+    this.#sumOfSquares = 0;
+    if (syncMs > 0) this.#seconds.push({ endMs: nowMs, syncMs });
+    while ((this.#seconds[0]?.endMs ?? Infinity) < nowMs - SYNC_WINDOW_MS) this.#seconds.shift();
+    return syncMs;
+  }
+
+  /** The highest figure that `count` of the recent seconds have reached, the current one included. */
+  reachedIn(count: number): number {
+    const figures = [this.#currentMs(), ...this.#seconds.map(({ syncMs }) => syncMs)];
+    figures.sort((a, b) => b - a);
+    return figures[count - 1] ?? 0;
+  }
+
+  #currentMs(): number {
+    return this.#sumMs === 0 ? 0 : Math.round(this.#sumOfSquares / this.#sumMs);
   }
 }

@@ -87,6 +87,8 @@ function hasCluster(records: NodeRecords): boolean {
 }
 
 export class AccessControl {
+  /** Whether the node runs without security, and has not found its cluster enforced. */
+  isOpen: boolean;
   readonly #ports: NodePorts;
   readonly #security: SecurityOptions | undefined;
   readonly #host: AccessHost;
@@ -115,6 +117,7 @@ export class AccessControl {
     const { timings } = settings;
     if (security === undefined) checkMayRunOpen(ports.nodeRecords);
     const copy = new TableCopy(ports, timings, local);
+    this.isOpen = security === undefined && !copy.isEnforced;
     this.#ports = ports;
     this.#security = security;
     this.#host = host;
@@ -196,7 +199,7 @@ export class AccessControl {
     return this.#authorizer.isReadOnly(credential);
   }
 
-  /** The one check of every request. Returns its refusal, or undefined if it may be served. */
+  /** Returns the refusal of a request, or undefined if it may be served. */
   authorize(link: ClientLink, body: RequestBody): Refused | undefined {
     const { credential } = link;
     const refused = this.#authorizer.authorize(credential, body);
@@ -332,6 +335,8 @@ export class AccessControl {
     const state = this.#host.local.groups?.replicas.get(METADATA_GROUP)?.applied;
     if (state === undefined || state.revision === this.#watchedRevision || this.isEnforced) return;
     this.#watchedRevision = state.revision;
-    if (appliedTable(state)?.isEnforced === true) this.#copy.enforce(() => this.#host.abort(MUST_BE_SECURED));
+    if (appliedTable(state)?.isEnforced !== true) return;
+    this.isOpen = false;
+    this.#copy.enforce(() => this.#host.abort(MUST_BE_SECURED));
   }
 }

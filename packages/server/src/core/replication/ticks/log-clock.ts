@@ -8,7 +8,9 @@
  * Followers measure outages too, so an election extends leases only by the real outage.
  */
 import type { Timings } from '@kvorum/common';
+import type { Entry } from '@kvorum/consensus';
 import type { Elapsed } from '../../state/batch.ts';
+import { elapsedIn } from '../../state/batch.ts';
 
 export class LogClock {
   /**
@@ -74,4 +76,16 @@ export class LogClock {
     this.isUnshared = false;
     return elapsed;
   }
+}
+
+/** Sums the time that the entries carry. A stop-sign carries none. */
+export function elapsedInAll(entries: readonly Entry[]): Elapsed {
+  const sum = { elapsedMs: 0, outageMs: 0 };
+  for (const { kind, payload } of entries) {
+    if (kind !== 'command') continue;
+    const { elapsedMs, outageMs } = elapsedIn(payload);
+    sum.elapsedMs += elapsedMs;
+    sum.outageMs += outageMs;
+  }
+  return sum;
 }

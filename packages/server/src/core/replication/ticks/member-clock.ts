@@ -23,7 +23,8 @@ import type { EntryHeader } from '../../state/batch.ts';
 import { decodeBatch, elapsedIn, isBlank } from '../../state/batch.ts';
 import type { GroupState } from '../../state/group-state.ts';
 import type { ClockReading, TimeStamp } from '../../storage/time-stamp.ts';
-import { elapsedInAll, entriesAfter } from '../log-view.ts';
+import { entriesAfter } from '../log-view.ts';
+import { elapsedInAll } from './log-clock.ts';
 import type { LogSeat } from '../replication-protocol.ts';
 
 /** A smaller difference between the two clocks may be drift, or the duration of a step of the replica. */

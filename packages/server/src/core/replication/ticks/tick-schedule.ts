@@ -8,15 +8,15 @@ import type { NodeId } from '@kvorum/common';
 import type { Effects, Entry, LogTypes, ReplicatedLog } from '@kvorum/consensus';
 import type { Elapsed, EntryHeader } from '../../state/batch.ts';
 import { isBlank, noTime } from '../../state/batch.ts';
-import type { GroupState } from '../../state/group-state.ts';
+import type { Applied, GroupState } from '../../state/group-state.ts';
 import type { LogTime } from '../../state/state-machine.ts';
 import { withSweepLimit } from '../../state/sweep-pace.ts';
 import type { TimeStamp } from '../../storage/time-stamp.ts';
 import type { Cuts } from '../cuts.ts';
 import { DowntimeCredit } from './downtime-credit.ts';
 import { ExpiryPacer } from './expiry-pacer.ts';
-import { LogClock } from './log-clock.ts';
-import { elapsedInAll, entriesAfter } from '../log-view.ts';
+import { elapsedInAll, LogClock } from './log-clock.ts';
+import { entriesAfter } from '../log-view.ts';
 import type { LogSeat } from '../replication-protocol.ts';
 import { hasImminentDeadline, hasNearDeadline, readHorizon, silenceMsMax, tickInMs, tickNeed } from './ticker.ts';
 import type { TickNeed } from './ticker.ts';
@@ -35,6 +35,8 @@ export class TickSchedule<T extends LogTypes> {
   #mayReload = false;
   /** The time spent on the work of entries, such as sweeps, since the last proposal. */
   #workedMs = 0;
+  /** How long after this applied entry the history needs the next one. Reads do not change that. */
+  #historyTick: { readonly applied: Applied; readonly afterMs: number } | undefined;
 
   constructor(seat: LogSeat, log: ReplicatedLog<T>, state: GroupState, cuts: Pick<Cuts, 'isDue'>, stamp?: TimeStamp) {
     this.#seat = seat;
@@ -75,16 +77,30 @@ export class TickSchedule<T extends LogTypes> {
   tickInMs(nowMs: number): number {
     const { machine, coordination, applied } = this.#state;
     const passed = this.clock.peek(nowMs);
-    const deadlineMs = tickInMs(machine, applied, passed, this.expiryPacer);
+    const deadlineMs = this.#isPlain() ? Infinity : tickInMs(machine, applied, passed, this.expiryPacer);
     if (deadlineMs < Infinity && (this.clock.isUnshared || this.credit.needsEntry(nowMs))) return 0;
-    const spareBytes = this.#seat.spareForHistory();
-    // The history of a group without changes is complete, whenever it starts.
-    const shares = applied.revision === 0 ? 0 : this.#seat.historyShares();
-    const historyMs = coordination?.history.trimmer.tickInMs(applied.logMs, passed.elapsedMs, spareBytes, shares);
-    const dueMs = Math.min(deadlineMs, historyMs ?? Infinity);
+    if (this.#historyTick?.applied !== applied) this.#historyTick = { applied, afterMs: this.#historyTickAfterMs() };
+    const dueMs = Math.min(deadlineMs, this.#historyTick.afterMs - passed.elapsedMs);
     if (coordination?.isPlain !== false) return dueMs;
     const { purges, discards } = coordination;
     return Math.min(dueMs, purges.tickInMs(passed.elapsedMs), discards.tickInMs(passed.elapsedMs));
+  }
+
+  #historyTickAfterMs(): number {
+    const { coordination, applied } = this.#state;
+    // The history of a group without changes is complete, whenever it starts.
+    const shares = applied.revision === 0 ? 0 : this.#seat.historyShares();
+    return coordination?.history.trimmer.tickInMs(applied.logMs, 0, this.#seat.spareForHistory(), shares) ?? Infinity;
+  }
+
+  /** A flush or a heartbeat round may have changed the history's size, or the disk space for it. */
+  reconsiderHistory(): void {
+    this.#historyTick = undefined;
+  }
+
+  /** Whether the group has only plain keys, and so no deadline. */
+  #isPlain(): boolean {
+    return this.#state.coordination?.isPlain === true;
   }
 
   tickNeed(nowMs: number): TickNeed {
@@ -98,7 +114,7 @@ export class TickSchedule<T extends LogTypes> {
 
   /** @internal */
   get hasImminentDeadline(): boolean {
-    return hasImminentDeadline(this.#state.machine, this.#state.applied);
+    return !this.#isPlain() && hasImminentDeadline(this.#state.machine, this.#state.applied);
   }
 
   /** The horizon of a read that arrives now; undefined unless a deadline may lie between the applied time and it. */
@@ -190,6 +206,6 @@ export class TickSchedule<T extends LogTypes> {
 
   #isLeaderTicking(nowMs: number): boolean {
     const { machine, applied, isBeingReplaced } = this.#state;
-    return !isBeingReplaced && this.clock.peek(nowMs).elapsedMs < silenceMsMax(machine, applied);
+    return !isBeingReplaced && !this.#isPlain() && this.clock.peek(nowMs).elapsedMs < silenceMsMax(machine, applied);
   }
 }

@@ -13,7 +13,7 @@ import type { StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { EntryHeader } from '../batch.ts';
 import type { Heir } from '../division.ts';
-import { shareIn } from '../entry-shares.ts';
+import { shareIn } from '../batch.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { encodeRecord, flushAll, SideRecords, SingleRecord } from '../side-records.ts';
 import { Placement } from '../placement.ts';

@@ -61,7 +61,8 @@ export class KeyTable implements Table {
   #flushing: Overlay | undefined;
   #overlayBytes = 0;
   #flushingBytes = 0;
-  readonly #emptyRanges = new EmptyRanges();
+  /** Created by the first scan. */
+  #emptyRanges: EmptyRanges | undefined;
   readonly #cache: RecordCache;
   /** The id of this table's entries in the cache; undefined until a query reads the storage. */
   #owner: number | undefined;
@@ -250,6 +251,7 @@ export class KeyTable implements Table {
     onPause?: (next: Uint8Array) => void,
     skipped?: SkippedKeys,
   ): Iterable<KeyAndRecord> {
+    this.#emptyRanges ??= new EmptyRanges();
     const range = this.#emptyRanges.narrow(asked, reverse);
     if (range === undefined) return;
     const budget = new SkipBudget();
@@ -322,7 +324,7 @@ export class KeyTable implements Table {
     keepsReplaced = false,
   ): void {
     this.#overlay.append(key, keyStart, keyEnd, version, value, valueStart, valueEnd, lifetime, keepsReplaced);
-    this.#emptyRanges.onWrite(key, keyStart, keyEnd);
+    this.#emptyRanges?.onWrite(key, keyStart, keyEnd);
     this.#overlayBytes += keyEnd - keyStart + valueEnd - valueStart + CHANGE_BYTES;
   }
 

@@ -19,7 +19,7 @@ import {
 import { hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import type { EntryHeader } from '../batch.ts';
-import { shareIn } from '../entry-shares.ts';
+import { shareIn } from '../batch.ts';
 import type { GroupStorage, RecordKind } from '../side-records.ts';
 import {
   flushAll,

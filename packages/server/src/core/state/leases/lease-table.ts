@@ -22,7 +22,7 @@ import type { StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { EntryHeader } from '../batch.ts';
 import type { Heir } from '../division.ts';
-import { shareIn } from '../entry-shares.ts';
+import { shareIn } from '../batch.ts';
 import { DeadlineQueue } from '../expiry/deadline-queue.ts';
 import type { IntentTable } from '../intents/intent-table.ts';
 import { leaseLock } from '../intents/lock-set.ts';
