@@ -137,7 +137,7 @@ export type HistorySetCommand = {
   readonly isDetailed?: true | undefined;
 } & { readonly [Name in keyof HistoryPolicy]: HistoryPolicy[Name] | undefined };
 
-/** A change of nothing, whose result has the policy. @internal */
+/** Reads the history's settings, as a `history-set` that changes no field. @internal */
 export const READ_HISTORY_POLICY: HistorySetCommand = {
   type: 'history-set',
   key: new Uint8Array(),

@@ -8,7 +8,10 @@
 import type { GroupId, Version } from '@kvorum/common';
 import type { Cursor, GroupPosition, Load } from './cursor.ts';
 
-/** Shared by all segments. A group's entry is replaced when its starting point becomes known. */
+/**
+ * Where the watch started in each group. All segments share it. A group's entry is replaced when its starting point
+ * becomes known.
+ */
 interface Origin {
   readonly clusterId: string;
   readonly isLoading: boolean;

@@ -27,7 +27,7 @@ interface Gap {
 const RETRY_MS = 50;
 /** The longest gap of rule 2, which is the longest pause of a client's `transaction()`. */
 const LOSER_GAP_MS_MAX = 1000;
-/** The most gaps, and likewise recorded losses, per share (group-limits.ts). */
+/** The most gaps and lost writes that a group remembers. Fewer than twelve partitions raise it. */
 const ENTRIES_MAX = 1024;
 
 export class ReservationGaps {

@@ -231,7 +231,7 @@ export class Reservations {
     const keys = added.concat(granted?.locks.exclusive ?? []);
     const endsAtMs = this.#holds.prolong(name, keys, clock.monotonicMs(), settings.limits.pendingBytesPerNodeMax / 2);
     if (granted !== undefined) granted.endsAtMs = endsAtMs ?? granted.endsAtMs;
-    // A coordinator would wait for its gap until its client has timed out.
+    // End all gaps, or their coordinators would wait for this long reservation until their clients time out.
     if (granted !== undefined) this.#gaps.clear();
     this.#reply(waiter, endsAtMs === undefined ? 'ended' : 'granted');
   }

@@ -206,7 +206,7 @@ describe('a cut', () => {
   };
   const [staying, moving] = [nameIn(1), nameIn(2)];
 
-  it('copies a home part only to the children that need it', () => {
+  it('copies a lease only to the new partitions that get its keys or locks', () => {
     const groups = new Groups(1);
     groups.at(1).runAll([grant(1), putWith(staying, leased(1)), grant(2), putWith(moving, leased(2)), lock(moving, 3)]);
     groups.split(2);
