@@ -45,6 +45,7 @@ const LAYERS = {
   'server/src/core/cluster': ['peers', 'redis-directory.ts', 'membership', 'changes'],
   'server/src/core/node': ['member', 'access', 'lifecycle', 'node.ts'],
   'server/src/core/state': [
+    'splits',
     'attachments',
     'key-value',
     'expiry',
@@ -57,6 +58,7 @@ const LAYERS = {
     'leases',
     'overdue.ts',
     'tables.ts',
+    'heirs',
     'commands',
     'key-value-machine.ts',
   ],

@@ -120,7 +120,7 @@ export const historyBugs = [
     ...ofSplit(STATE_TEST, "gives each heir its own keys, and a watch only the parent's"),
     name: 'parent-lists-children',
     wrong: "After a split, a parent's history also has the changes of its children's keys.",
-    edits: [{ at: 'HistoryView.belongsTo', find: 'change.heirIn(placement) === group', replace: 'true' }],
+    edits: [{ at: 'HistoryView.belongsTo', find: 'this.#table.groupOf(change) === group', replace: 'true' }],
   },
   {
     ...ofSplit(STATE_TEST, 'keeps its share of the budget until the changes from before the cut are dropped'),

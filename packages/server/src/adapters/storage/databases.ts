@@ -19,7 +19,7 @@ import type {
   StateSnapshot,
 } from '../../core/index.ts';
 import { compareKey, decodeLogHead, encodeLogHead, readSealed, seal, spansOf, unseal } from '../../core/index.ts';
-import { isCommonToHeirs } from '../../core/state/record-fates.ts';
+import { isCommonToHeirs } from '../../core/state/heirs/record-fates.ts';
 import { lookUpSealed } from '../../core/storage/look-up.ts';
 import { CommitQueue } from './commit-queue.ts';
 import type { DiskReads } from './disk-reads.ts';

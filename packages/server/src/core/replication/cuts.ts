@@ -20,10 +20,10 @@ import { continuesCounts } from '../layout/split.ts';
 import { soleCommand } from '../messages/sole-command.ts';
 import type { Batch } from '../state/batch.ts';
 import { beginsWithCut, decodeBatch } from '../state/batch.ts';
-import type { CutCommand } from '../state/cut-command.ts';
-import { nextCut } from '../state/cut-command.ts';
+import type { CutCommand } from '../state/splits/cut-command.ts';
+import { nextCut } from '../state/splits/cut-command.ts';
 import type { GroupState } from '../state/group-state.ts';
-import { hasNotSplitYet, isExemptFromSplits } from '../state/other-splits.ts';
+import { hasNotSplitYet, isExemptFromSplits } from '../state/splits/other-splits.ts';
 import { mark } from '../support/marks.ts';
 import type { NodeServices } from './node-services.ts';
 

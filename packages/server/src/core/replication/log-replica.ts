@@ -24,7 +24,7 @@ import { mark } from '../support/marks.ts';
 import type { ReplySink } from '../messages/replies.ts';
 import { refusal } from '../messages/replies.ts';
 import type { LoggedCommand } from '../state/batch.ts';
-import type { CutCommand } from '../state/cut-command.ts';
+import type { CutCommand } from '../state/splits/cut-command.ts';
 import { GroupState } from '../state/group-state.ts';
 import { AppliedView } from './applied-view.ts';
 import { Applier } from './applier.ts';

@@ -9,7 +9,7 @@ import type { Arena, Histogram, Limits, Metrics, Version } from '@kvorum/common'
 import { CommandCursor, NumberMap } from '@kvorum/common';
 import type { Elapsed, LoggedCommand, EntryHeader } from '../state/batch.ts';
 import { encodeBatch, loggedBytes, loggedCount, noTime } from '../state/batch.ts';
-import type { CutCommand } from '../state/cut-command.ts';
+import type { CutCommand } from '../state/splits/cut-command.ts';
 import { isBareRenewal } from '../state/leases/renewal-forecast.ts';
 import type { GroupLimits } from '../support/group-limits.ts';
 import type { ExpiryPacer } from './ticks/expiry-pacer.ts';

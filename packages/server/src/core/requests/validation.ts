@@ -38,7 +38,7 @@ import {
 import { definitionOf, groupsOfSteps, layoutAfter, splitsOf } from '@kvorum/common/internal';
 import { soleCommand } from '../messages/sole-command.ts';
 import { refusal, wrongGroup } from '../messages/replies.ts';
-import { isExemptFromSplits } from '../state/other-splits.ts';
+import { isExemptFromSplits } from '../state/splits/other-splits.ts';
 import type { RouterHost } from './router-host.ts';
 
 /** The commands that two-phase commit and the sweep send between nodes. A `decide` never leaves its coordinator. */

@@ -29,8 +29,8 @@ import {
   Writer,
 } from '@kvorum/common';
 import { AUTHOR_BYTES_MAX, hasRule, shareOf, SPLITS_MAX } from '@kvorum/common/internal';
-import type { CutCommand } from './cut-command.ts';
-import { readCounts, readCut, writeCounts, writeCut } from './cut-command.ts';
+import type { CutCommand } from './splits/cut-command.ts';
+import { readCounts, readCut, writeCounts, writeCut } from './splits/cut-command.ts';
 import { readPrefixes, writePrefixes } from './token-prefixes-codec.ts';
 
 /**

@@ -37,6 +37,7 @@ import type { Blocked } from './commands/conflicts.ts';
 import { conflictOfRead, locksOfSteps } from './commands/conflicts.ts';
 import { answer, execute, executorOf } from './commands/executors.ts';
 import { DiscardTable } from './attachments/discard-table.ts';
+import { recordsAtCut } from './heirs/records-at-cut.ts';
 import { OverdueTable } from './overdue.ts';
 import { GroupHistory } from './history/group-history.ts';
 import { HistoryAudit } from './history/history-audit.ts';
@@ -60,7 +61,7 @@ import type { ReadProbe } from './read-probe.ts';
 import { PurgeTable } from './purge-table.ts';
 import type { GroupStorage } from './side-records.ts';
 import { flushAll } from './side-records.ts';
-import type { Heir } from './division.ts';
+import type { Heir } from './splits/division.ts';
 import type { ApplyContext, Execution, LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
 import { storedCounts } from './stored-counts.ts';
@@ -440,8 +441,8 @@ export class KeyValueMachine implements StateMachine {
     return flushAll(this.#tables.all);
   }
 
-  *recordsAtCut(heir: Heir): Iterable<StateRecord> {
-    for (const table of this.#tables.all) yield* table.recordsAtCut?.(heir) ?? [];
+  recordsAtCut(heir: Heir): Iterable<StateRecord> {
+    return recordsAtCut(this.#tables, heir);
   }
 
   checkRecord(record: StateRecord): void {

@@ -33,7 +33,6 @@ import type { IntentTable } from './intents/intent-table.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
 import { encodeRecord, SIDE_RECORD, sideKinds, SingleRecord } from './side-records.ts';
-import type { Heir } from './division.ts';
 import type { ApplyContext, Table } from './state-machine.ts';
 import { stepsDue, SweepPace } from './sweep-pace.ts';
 
@@ -194,11 +193,10 @@ export class PurgeTable implements Table {
     );
   }
 
-  /** The stored segments of the history stay with the parent, whose sweep erases the children's values too. */
-  recordsAtCut({ group }: Heir): StateRecord[] {
+  /** The stored form of the purges, after these changes to their sweep. */
+  recordsWith(changes: Partial<Sweep>): StateRecord[] {
     const sweep = this.#record.value;
-    if (sweep === NO_SWEEP) return [];
-    return [encodeRecord(sweepRecord, '', group === this.#swept.group ? sweep : { ...sweep, segment: 0 })];
+    return sweep === NO_SWEEP ? [] : [encodeRecord(sweepRecord, '', { ...sweep, ...changes })];
   }
 
   startFlush(): Flush {

@@ -21,7 +21,7 @@ import type { Flush } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateRecord } from '../storage/storage-ports.ts';
 import type { EntryHeader } from './batch.ts';
 import type { ChangeSink } from './change-sink.ts';
-import type { Heir } from './division.ts';
+import type { Heir } from './splits/division.ts';
 
 export type Execution =
   /** The session keeps this result, so a retry gets the same one. */
@@ -124,11 +124,6 @@ export interface Table {
    * others.
    */
   checkRecord?(record: StateRecord): void;
-  /**
-   * Returns an heir's records of the kinds that shadows leave out (record-fates.ts), in key order. It changes
-   * nothing. The cut has been applied, and everything else is in the shadows or in the flush that goes with these.
-   */
-  recordsAtCut?(heir: Heir): Iterable<StateRecord>;
   /** Called before the commands of every entry: removes what is due at the entry's time, or a bounded part of it. */
   expire?(context: ApplyContext): void;
   /** No deadline is sooner than this, counted from `now`. Infinity if there is none. */
@@ -153,6 +148,11 @@ export interface StateMachine extends Table {
    * Decodes a stored record of this machine into the entry that clients see. Throws CorruptRecord if it is unreadable.
    */
   entryOf(record: StateRecord): PageEntry & { readonly deadlineMs?: number };
+  /**
+   * Returns an heir's records of the kinds that shadows leave out (record-fates.ts), in key order. It changes
+   * nothing. The cut has been applied, and everything else is in the shadows or in the flush that goes with these.
+   */
+  recordsAtCut?(heir: Heir): Iterable<StateRecord>;
   /** Reloads the machine from the storage, after a replica snapshot has replaced the stored state. */
   restore(): void;
 }

@@ -3,7 +3,7 @@
  * cut. The tables are loaded anew after every change of it. Stateless.
  */
 import type { Counts } from '@kvorum/common/internal';
-import { readCounts, writeCounts } from './cut-command.ts';
+import { readCounts, writeCounts } from './splits/cut-command.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
 import { GROUP_RECORD, storedRecord } from './side-records.ts';
 

@@ -1,7 +1,7 @@
 /** Copies the next of a parent's stored records into its shadows. No flush may overlap that. */
 import { Writer } from '@kvorum/common';
-import type { Division } from '../../state/division.ts';
-import { tallyOf } from '../../state/record-fates.ts';
+import type { Division } from '../../state/splits/division.ts';
+import { tallyOf } from '../../state/heirs/record-fates.ts';
 import { keyAfter } from '../../storage/key-order.ts';
 import type { FlushSteps, StateRecord } from '../../storage/record-span.ts';
 import { RecordSpan } from '../../storage/record-span.ts';

@@ -1,8 +1,8 @@
 /** Records of a parent, sorted among its heirs. Each record is held once, however many heirs get it. */
 import type { GroupId } from '@kvorum/common';
-import type { Division } from '../../state/division.ts';
+import type { Division } from '../../state/splits/division.ts';
 import { SegmentMemory } from '../../state/history/segment-memory.ts';
-import { fateOf } from '../../state/record-fates.ts';
+import { fateOf } from '../../state/heirs/record-fates.ts';
 import { RecordSpan } from '../../storage/record-span.ts';
 
 interface Share {

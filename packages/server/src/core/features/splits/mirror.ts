@@ -4,9 +4,9 @@
  */
 import type { GroupId } from '@kvorum/common';
 import { bytesToMapKey, copyBytes, Writer } from '@kvorum/common';
-import type { CutFlush, Division } from '../../state/division.ts';
-import { isCutFlush } from '../../state/division.ts';
-import { tallyOf } from '../../state/record-fates.ts';
+import type { CutFlush, Division } from '../../state/splits/division.ts';
+import { isCutFlush } from '../../state/splits/division.ts';
+import { tallyOf } from '../../state/heirs/record-fates.ts';
 import { compareKey } from '../../storage/key-order.ts';
 import { FoundRecords } from '../../storage/look-up.ts';
 import type { Flush, FlushStep, FlushSteps, RecordSpan, ShadowChange, StateRecord } from '../../storage/record-span.ts';

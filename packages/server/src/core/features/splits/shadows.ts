@@ -14,7 +14,7 @@ import type { CancelTimer, GroupId, Layout } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
 import type { Counts } from '@kvorum/common/internal';
 import { countsOf, plannedCountsOf } from '@kvorum/common/internal';
-import { Division, isCutFlush } from '../../state/division.ts';
+import { Division, isCutFlush } from '../../state/splits/division.ts';
 import { storedApplied } from '../../state/group-state.ts';
 import type { Flush, FlushSteps } from '../../storage/record-span.ts';
 import type { MirroredFlush } from '../../hosting/flusher.ts';

@@ -17,7 +17,7 @@ import {
 } from '@kvorum/common';
 import { keepsLayoutReadable, storedLayout } from '../../layout/replicated-layout.ts';
 import { decodeBatch } from '../../state/batch.ts';
-import type { CutCommand } from '../../state/cut-command.ts';
+import type { CutCommand } from '../../state/splits/cut-command.ts';
 import { GroupState } from '../../state/group-state.ts';
 import { storedSplits } from '../../state/stored-counts.ts';
 import { compareKey, countBefore } from '../../storage/key-order.ts';

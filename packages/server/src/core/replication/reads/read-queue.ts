@@ -21,7 +21,7 @@ import { readerOfNode } from '../../messages/reader-id.ts';
 import type { ReplySink } from '../../messages/replies.ts';
 import { refusal } from '../../messages/replies.ts';
 import type { GroupState } from '../../state/group-state.ts';
-import { hasNotSplitYet, hasSplitSince } from '../../state/other-splits.ts';
+import { hasNotSplitYet, hasSplitSince } from '../../state/splits/other-splits.ts';
 import { mayReadInRestore, RESTORE_UNFINISHED } from '../../state/restore-gate.ts';
 import type { LogTime, QueryTime } from '../../state/state-machine.ts';
 import { COLD, isWarm } from '../../storage/cold-read.ts';

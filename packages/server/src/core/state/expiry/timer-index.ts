@@ -12,13 +12,12 @@ import { SkipBudget } from '../../storage/skip-budget.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { encodeRecord, flushAll, SideRecords, SingleRecord } from '../side-records.ts';
-import type { Heir } from '../division.ts';
 import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
 import { tombstoneBytes } from '../tombstone-limit.ts';
 import { DeadlineQueue, isBefore } from './deadline-queue.ts';
 import type { Timer, TimerSummary } from './timer-records.ts';
-import { deadlineRecords, summaryRecords, timerName, timerOf, timerRecords, TIMERS_TALLY } from './timer-records.ts';
+import { deadlineRecords, summaryRecords, timerName, timerOf, timerRecords } from './timer-records.ts';
 
 /** The part of the index that is read at a time. */
 const READ_BYTES = 16 * 1024;
@@ -145,8 +144,8 @@ export class TimerIndex implements Table {
     return Math.min(this.#queue.first?.atMs ?? Infinity, this.#horizon.atMs) - logMs;
   }
 
-  recordsAtCut({ tallies }: Heir): StateRecord[] {
-    const count = tallies.get(TIMERS_TALLY) ?? 0;
+  /** The stored summary of an index that keeps only this number of the timers. */
+  recordsWith(count: number): StateRecord[] {
     return count === 0 ? [] : [encodeRecord(summaryRecords, '', { ...this.#summary.value, count })];
   }
 

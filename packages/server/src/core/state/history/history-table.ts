@@ -12,11 +12,10 @@ import { interleaved } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { EntryHeader } from '../batch.ts';
-import type { Heir } from '../division.ts';
+import { Placement } from '../splits/division.ts';
 import { shareIn } from '../batch.ts';
 import type { GroupStorage } from '../side-records.ts';
-import { encodeRecord, flushAll, SideRecords, SingleRecord } from '../side-records.ts';
-import { Placement } from '../placement.ts';
+import { flushAll, SideRecords, SingleRecord } from '../side-records.ts';
 import type { Table } from '../state-machine.ts';
 import { storedCounts } from '../stored-counts.ts';
 import type { Lineage } from './lineage.ts';
@@ -28,7 +27,6 @@ import { segmentName, segmentRecord } from './segment.ts';
 import { SEGMENT_BYTES, SegmentMemory } from './segment-memory.ts';
 import type { Span, Summary } from './summary.ts';
 import { emptySummary, summaryRecord } from './summary.ts';
-import { summaryAtCut } from './summary-at-cut.ts';
 
 const OPEN_BYTES_KEPT = 4 * SEGMENT_BYTES;
 const REMOVALS_PER_ENTRY_MAX = 256;
@@ -95,9 +93,13 @@ export class HistoryTable implements Table {
     return this.purges.some((purge) => change.revision < purge.revision && namesRecordIn(purge, change.key, holders));
   }
 
-  /** Whether a split has moved the change's key to another group. */
+  /** The group that has the change's key now. It is another one if a split has moved the key. */
+  groupOf(change: SegmentCursor): GroupId {
+    return this.placement === undefined ? this.group : change.heirIn(this.placement);
+  }
+
   hasMoved(change: SegmentCursor): boolean {
-    return this.placement !== undefined && change.heirIn(this.placement) !== this.group;
+    return this.groupOf(change) !== this.group;
   }
 
   /**
@@ -185,10 +187,6 @@ export class HistoryTable implements Table {
     this.#unflushedBytes = 0;
     const flush = flushAll([this.#record, this.#segments], this.#memory.startFlush());
     return { ...flush, records: { [Symbol.iterator]: () => interleaved(flush.records, this.previous.flushingParts) } };
-  }
-
-  recordsAtCut(heir: Heir): StateRecord[] {
-    return [encodeRecord(summaryRecord, '', summaryAtCut(this.summary, heir))];
   }
 
   checkRecord(record: StateRecord): void {

@@ -94,9 +94,7 @@ export class HistoryView {
 
   /** Whether the change's key belongs to the group now. A parent's segments also hold the keys of its descendants. */
   belongsTo(change: SegmentCursor, group: GroupId = this.#table.group): boolean {
-    if (group === MOVED_KEYS) return this.#table.hasMoved(change);
-    const { placement } = this.#table;
-    return placement === undefined ? group === this.#table.group : change.heirIn(placement) === group;
+    return group === MOVED_KEYS ? this.#table.hasMoved(change) : this.#table.groupOf(change) === group;
   }
 
   isPurged(change: SegmentCursor): boolean {

@@ -26,7 +26,7 @@ import { decodeStored } from '../../storage/storage-ports.ts';
 import type { Lifetime } from '../key-value/key-record.ts';
 import type { RecordKind } from '../side-records.ts';
 import { numberToName, SIDE_RECORD, sideKinds } from '../side-records.ts';
-import type { Placement } from '../placement.ts';
+import type { Placement } from '../splits/division.ts';
 
 export const PUT = pastKinds.indexOf('put');
 export const DELETE = pastKinds.indexOf('delete');

@@ -34,7 +34,6 @@ import { KeyTable } from '../key-value/key-table.ts';
 import type { RecordCache } from '../key-value/record-cache.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { nameToNumber, NUMBER_NAME_LENGTH, numberToName, SIDE_RECORD, sideKinds } from '../side-records.ts';
-import type { Heir } from '../division.ts';
 import type { Table } from '../state-machine.ts';
 import type { RegisteredIndex, Registration } from './registration-table.ts';
 
@@ -232,8 +231,11 @@ export function tallyOfIndexRecord(name: Uint8Array): string | undefined {
   return letter === MARK || letter === ORPHAN ? bytesToMapKey(name.subarray(0, HEAD_BYTES)) : undefined;
 }
 
-/** The marks and orphans of an index that an heir gets. */
-export function backlogOf(index: RegisteredIndex, { tallies }: Heir): Pick<Registration, 'marks' | 'orphans'> {
+/** The marks and orphans of an index in a state with these tallies (record-fates.ts). */
+export function backlogOf(
+  index: RegisteredIndex,
+  tallies: ReadonlyMap<string, number>,
+): Pick<Registration, 'marks' | 'orphans'> {
   const countOf = (letter: number): number => tallies.get(bytesToMapKey(headOf(index, letter))) ?? 0;
   return { marks: countOf(MARK), orphans: countOf(ORPHAN) };
 }

@@ -12,11 +12,10 @@ import type { StateRecord } from '../../storage/storage-ports.ts';
 import type { RecordCache } from '../key-value/record-cache.ts';
 import type { GroupStorage } from '../side-records.ts';
 import { flushAll } from '../side-records.ts';
-import type { Heir } from '../division.ts';
 import type { Table } from '../state-machine.ts';
 import { storedSplits } from '../stored-counts.ts';
 import type { Orphan } from './index-records.ts';
-import { backlogOf, IndexRecords } from './index-records.ts';
+import { IndexRecords } from './index-records.ts';
 import type { NewRegistration, RegisteredIndex, Registration, Role } from './registration-table.ts';
 import { RegistrationTable } from './registration-table.ts';
 
@@ -225,12 +224,8 @@ export class IndexTable implements Table, IndexReader {
     };
   }
 
-  /** An heir continues the numbers of the marks, so what a client has settled at the parent holds for it too. */
-  recordsAtCut(heir: Heir): StateRecord[] {
-    return this.#registrations.recordsWith((registration) => ({
-      ...backlogOf(registration, heir),
-      hasMarker: registration.hasMarker && heir.division.heirOf(registration.marker) === heir.group,
-    }));
+  recordsWith(changesOf: (registration: Registration) => Partial<Registration>): StateRecord[] {
+    return this.#registrations.recordsWith(changesOf);
   }
 
   checkRecord(record: StateRecord): void {

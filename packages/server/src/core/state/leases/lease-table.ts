@@ -7,7 +7,7 @@
  * part here; a part, its keys and its claim end at one revision, and the next claim gets the lock at that revision.
  * The keys of a large part count as absent from that revision on, and are removed in batches (see `end`).
  */
-import type { Counter, GroupId, LogFields, Metrics, Version } from '@kvorum/common';
+import type { Counter, LogFields, Metrics, Version } from '@kvorum/common';
 import {
   bytesToMapKey,
   LEASE_KEYS_MAX,
@@ -18,10 +18,8 @@ import {
 } from '@kvorum/common';
 import { hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
-import type { StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { EntryHeader } from '../batch.ts';
-import type { Heir } from '../division.ts';
 import { shareIn } from '../batch.ts';
 import { DeadlineQueue } from '../expiry/deadline-queue.ts';
 import type { IntentTable } from '../intents/intent-table.ts';
@@ -31,11 +29,10 @@ import type { Lifetime } from '../key-value/key-record.ts';
 import type { Keyspace } from '../keyspace.ts';
 import type { ReadProbe } from '../read-probe.ts';
 import type { GroupStorage } from '../side-records.ts';
-import { encodeRecord, numberToName, SideRecords, storedValues } from '../side-records.ts';
+import { numberToName, SideRecords, storedValues } from '../side-records.ts';
 import type { ApplyContext, LogTime, Table } from '../state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, EXPIRED_KEYS_MAX, KEY_WORK_BYTES } from '../state-machine.ts';
 import { chargeLease, tombstoneBytes } from '../tombstone-limit.ts';
-import { divideLease, heirsOfKeys } from './divide-lease.ts';
 import type { Claim, EndEvent, Lease } from './lease-record.ts';
 import { leaseRecords } from './lease-record.ts';
 import { leasedKeyBytes } from '../key-value/leased-keys.ts';
@@ -81,8 +78,6 @@ export class LeaseTable implements Table {
   #linksOfCuts = 0;
   /** The approximate memory of the claims and namespaces of all parts. */
   #detailBytes = 0;
-  /** The heirs of each part's keys, from the cut on. The table does not change after a cut. */
-  readonly #keyHeirs = new Map<Lease, readonly GroupId[]>();
 
   constructor(place: GroupStorage, keys: Keyspace, metrics: Metrics, intents: IntentTable, invariants: Invariants) {
     this.#records = new SideRecords(place, leaseRecords);
@@ -371,16 +366,6 @@ export class LeaseTable implements Table {
 
   startFlush(): Flush {
     return this.#records.startFlush();
-  }
-
-  *recordsAtCut(heir: Heir): Iterable<StateRecord> {
-    const { leased } = this.#keys;
-    for (const lease of this.after(-1)) {
-      const keyHeirs = this.#keyHeirs.get(lease) ?? heirsOfKeys(lease, leased.namesOf(lease.id), heir.division);
-      if (keyHeirs.length > 0) this.#keyHeirs.set(lease, keyHeirs);
-      const part = divideLease(lease, keyHeirs, heir);
-      if (part !== undefined) yield encodeRecord(leaseRecords, numberToName(part.id), { ...part, isInherited: true });
-    }
   }
 
   audit(invariants: Invariants): void {

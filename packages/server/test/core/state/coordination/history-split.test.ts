@@ -5,10 +5,10 @@ import { describe, expect, it } from 'vitest';
 import { names, Rig, VERSION_3 } from '@kvorum/test-support/core/rig';
 import { b, historyOf, put, setHistory, text } from '@kvorum/test-support/core/values';
 import { HistoryReader } from '../../../../src/core/features/watch/history-reader.ts';
-import { Division } from '../../../../src/core/state/division.ts';
+import { Division } from '../../../../src/core/state/splits/division.ts';
 import { encodeRecord } from '../../../../src/core/state/side-records.ts';
 import { countsRecord } from '../../../../src/core/state/stored-counts.ts';
-import { fateOf } from '../../../../src/core/state/record-fates.ts';
+import { fateOf } from '../../../../src/core/state/heirs/record-fates.ts';
 import { spansOf } from '../../../../src/core/storage/record-span.ts';
 
 const HEADER = { ...VERSION_3, wallMs: 5, clusterVersion: 8 };

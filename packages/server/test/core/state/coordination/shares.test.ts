@@ -28,7 +28,8 @@ import {
   VERSION_5,
 } from '@kvorum/test-support/core/rig';
 import { b, put, remove } from '@kvorum/test-support/core/values';
-import { Division } from '../../../../src/core/state/division.ts';
+import { leasesAtCut } from '../../../../src/core/state/heirs/divide-lease.ts';
+import { Division } from '../../../../src/core/state/splits/division.ts';
 import { DELETE, PUT, SegmentCursor } from '../../../../src/core/state/history/segment.ts';
 import { LockTable } from '../../../../src/core/state/leases/lock-table.ts';
 import { GROUP_RECORD, SIDE_RECORD, sideKinds } from '../../../../src/core/state/side-records.ts';
@@ -66,7 +67,7 @@ describe('leases', () => {
     rig.header = headerOf(12);
     expect(codeOf(rig.run(grant(30_002)))).toBe('limit-exceeded');
     const heir = { group: GROUP, division: new Division(GROUP, 'tag', [1, 12]), tallies: new Map() };
-    rig.flush().storage.write(GROUP, [...rig.state.coordination.tables.leases.recordsAtCut(heir)]);
+    rig.flush().storage.write(GROUP, [...leasesAtCut(rig.state.coordination.tables, heir)]);
     rig.restart();
     expect(rig.runAll([grant(30_002), renew(1), revoke(2)])).toMatchObject([
       { type: 'lease' },

@@ -21,9 +21,10 @@ import {
 } from '@kvorum/test-support/core/rig';
 import { b } from '@kvorum/test-support/core/values';
 import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
-import { Division } from '../../../../src/core/state/division.ts';
+import { leasesAtCut } from '../../../../src/core/state/heirs/divide-lease.ts';
+import { Division } from '../../../../src/core/state/splits/division.ts';
 import { LINK_BYTES } from '../../../../src/core/state/leases/lease-table.ts';
-import { fateOf } from '../../../../src/core/state/record-fates.ts';
+import { fateOf } from '../../../../src/core/state/heirs/record-fates.ts';
 import { spansOf } from '../../../../src/core/storage/record-span.ts';
 
 const TTL_MS = 10_000;
@@ -104,8 +105,8 @@ class Groups {
     for (const group of division.heirs) {
       const heir = this.#add(group);
       const shadow = stored.filter((_, at) => fates[at] === group || fates[at] === 'copied');
-      const written = parent.state.coordination?.tables.leases.recordsAtCut({ group, division, tallies: new Map() });
-      heir.storage.write(group, [...shadow, ...(written ?? [])]);
+      const written = leasesAtCut(parent.state.coordination.tables, { group, division, tallies: new Map() });
+      heir.storage.write(group, [...shadow, ...written]);
       heir.restart();
     }
   }

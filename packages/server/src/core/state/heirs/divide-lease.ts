@@ -11,24 +11,33 @@
 import type { GroupId, LeasePart } from '@kvorum/common';
 import { homeOfLease, mapKeyToBytes } from '@kvorum/common';
 import { heirsOf } from '@kvorum/common/internal';
+import type { StateRecord } from '../../storage/storage-ports.ts';
 import { mark } from '../../support/marks.ts';
-import type { Division, Heir } from '../division.ts';
-import type { Lease } from './lease-record.ts';
+import type { LeasedKeys } from '../key-value/leased-keys.ts';
+import { leaseRecords } from '../leases/lease-record.ts';
+import { encodeRecord, numberToName } from '../side-records.ts';
+import type { Division, Heir } from '../splits/division.ts';
+import type { Lease } from '../leases/lease-record.ts';
+import type { Tables } from '../tables.ts';
 
-/** The heirs that get the part's keys, whose names are `keys`. Only those of a home part matter. */
-export function heirsOfKeys({ id }: Lease, keys: Iterable<string>, division: Division): readonly GroupId[] {
-  const heirs = new Set<GroupId>();
-  if (homeOfLease(id) === division.parent) for (const name of keys) heirs.add(division.heirOf(mapKeyToBytes(name)));
-  return [...heirs];
+/** Saves hashing a part's keys once per heir. The parts do not change after a cut, and the reload replaces them. */
+const heirsByLease = new WeakMap<Lease, readonly GroupId[]>();
+
+export function* leasesAtCut({ leases, keys }: Tables, heir: Heir): Iterable<StateRecord> {
+  for (const lease of leases.after(-1)) {
+    const part = divideLease(lease, keys.leased, heir);
+    if (part !== undefined) yield encodeRecord(leaseRecords, numberToName(part.id), { ...part, isInherited: true });
+  }
 }
 
-/** Returns the heir's part, if it gets one. `keyHeirs` is the result of `heirsOfKeys`. */
-export function divideLease(lease: Lease, keyHeirs: readonly GroupId[], { group, division }: Heir): Lease | undefined {
+/** Returns the heir's part, if it gets one. */
+function divideLease(lease: Lease, leased: LeasedKeys, { group, division }: Heir): Lease | undefined {
   const { claim } = lease;
   const claimHeir = claim && division.heirOf(mapKeyToBytes(claim.name));
   const part = claim === undefined || claimHeir === group ? lease : withoutClaim(lease);
   if (homeOfLease(lease.id) !== division.parent) return part;
 
+  const keyHeirs = heirsOfKeys(lease, leased, division);
   if (group !== division.parent) {
     if (claimHeir !== group && !keyHeirs.includes(group)) return undefined;
     mark('split-lease-copied');
@@ -44,6 +53,17 @@ export function divideLease(lease: Lease, keyHeirs: readonly GroupId[], { group,
   const linksOfCuts = added === 0 ? lease.linksOfCuts : (lease.linksOfCuts ?? 0) + added;
   // The listings of a namespace find the lease of a lock by the lock's name.
   return { ...part, links, linksOfCuts, namespace: part === lease ? lease.namespace : claim?.name };
+}
+
+function heirsOfKeys(lease: Lease, leased: LeasedKeys, division: Division): readonly GroupId[] {
+  let heirs = heirsByLease.get(lease);
+  if (heirs === undefined) {
+    const found = new Set<GroupId>();
+    for (const name of leased.namesOf(lease.id)) found.add(division.heirOf(mapKeyToBytes(name)));
+    heirs = [...found];
+    if (heirs.length > 0) heirsByLease.set(lease, heirs);
+  }
+  return heirs;
 }
 
 function withoutClaim(lease: Lease): Lease {

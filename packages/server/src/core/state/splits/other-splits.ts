@@ -2,7 +2,7 @@
  * What a group answers to a request that was routed under another number of splits than its own. Stateless.
  */
 import type { GroupId, OperationType, Problem } from '@kvorum/common';
-import { mark } from '../support/marks.ts';
+import { mark } from '../../support/marks.ts';
 
 /** These commands name intents and no keys. The commit records stay with the parent, and no intent survives a cut. */
 const EXEMPT: ReadonlySet<OperationType | undefined> = new Set(['finish', 'resolve', 'forget']);

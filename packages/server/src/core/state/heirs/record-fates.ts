@@ -3,17 +3,17 @@
  * no value. Stateless.
  */
 import type { GroupId } from '@kvorum/common';
-import { CorruptRecord } from '../storage/storage-ports.ts';
-import type { RecordSpan } from '../storage/record-span.ts';
-import { routingKeyIn, tallyOfIndexRecord } from './indexes/index-records.ts';
-import { GROUP_RECORD, NUMBER_NAME_LENGTH, SIDE_RECORD, sideKinds } from './side-records.ts';
-import { MACHINE_RECORD } from './state-machine.ts';
-import { TIMERS_TALLY } from './expiry/timer-records.ts';
-import type { Division } from './division.ts';
+import { CorruptRecord } from '../../storage/storage-ports.ts';
+import type { RecordSpan } from '../../storage/record-span.ts';
+import { routingKeyIn, tallyOfIndexRecord } from '../indexes/index-records.ts';
+import { GROUP_RECORD, NUMBER_NAME_LENGTH, SIDE_RECORD, sideKinds } from '../side-records.ts';
+import { MACHINE_RECORD } from '../state-machine.ts';
+import { TIMERS_TALLY } from '../expiry/timer-records.ts';
+import type { Division } from '../splits/division.ts';
 
 /**
  * A number is the only heir that gets the record. Every heir gets a record that is `copied`. None gets a record that is
- * `left out`: the cut writes new ones, if any (`Table.recordsAtCut`).
+ * `left out`: the cut writes new ones, if any (records-at-cut.ts).
  */
 export type Fate = GroupId | 'copied' | 'left out';
 
