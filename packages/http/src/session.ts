@@ -10,7 +10,7 @@ import { catchUpWith, formatToken, parseToken } from '@kvorum/client';
 import { revisionSeenBy, transactionPartsOf } from '@kvorum/client/internal';
 import type { GroupId, Layout, Version } from '@kvorum/common';
 import { encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
-import { countsOf, lineageOf } from '@kvorum/common/internal';
+import { lineageOf } from '@kvorum/common/internal';
 import { parsed } from './parameters.ts';
 import type { Call } from './route.ts';
 
@@ -87,9 +87,8 @@ export class Session {
   noteTransaction(served: ServedBy, keys: readonly Bytes[]): this {
     const { session } = this.#call.client;
     const layout = this.#call.client.layout as Layout;
-    const counts = countsOf(layout);
     const groups = keys.map((key) => groupOfKey(layout, typeof key === 'string' ? encodeUtf8(key) : key));
-    const others = groups.flatMap((group) => lineageOf(counts, group)).filter((group) => group !== served.group);
+    const others = groups.flatMap((group) => lineageOf(layout, group)).filter((group) => group !== served.group);
     const seen = others.length === 0 ? undefined : parseToken(session.token()).revisions;
     for (const group of others) this.#raise(group, seen?.get(group) ?? 0);
     return this.note(served);

@@ -6,7 +6,7 @@ import { performance } from 'node:perf_hooks';
 import type { GroupId, Layout, NodeLayout, Version } from '@kvorum/common';
 import { formatAddress, hostsOf, KvorumError, METADATA_GROUP } from '@kvorum/common';
 import type { ErasureStatus } from '@kvorum/common/internal';
-import { countsOf, fieldsOf, lineageOf, scrubStatusOf } from '@kvorum/common/internal';
+import { fieldsOf, lineageOf, scrubStatusOf } from '@kvorum/common/internal';
 import { withOutcome } from '../core/steps/errors.ts';
 import { AGAIN } from '../core/steps/retry.ts';
 import { retryAsync } from '../calls/boundary/bridge.ts';
@@ -86,7 +86,7 @@ function holdersOn(
 /** The revision of a group after the purge. A group that was split off since has the purge from its ancestor. */
 function purgedAt(layout: Layout, revisions: ReadonlyMap<GroupId, Version>, group: GroupId): Version {
   if (group === METADATA_GROUP) return 0;
-  const lineage = lineageOf(countsOf(layout), group).map((ancestor) => revisions.get(ancestor));
+  const lineage = lineageOf(layout, group).map((ancestor) => revisions.get(ancestor));
   return lineage.findLast((revision) => revision !== undefined) ?? 0;
 }
 

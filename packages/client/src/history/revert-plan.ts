@@ -227,8 +227,7 @@ function numbersIn(text: string): number[] {
 }
 
 function withAncestors(layout: Layout, groups: readonly GroupId[]): GroupId[] {
-  const counts = countsOf(layout);
-  return [...new Set(groups.flatMap((group) => lineageOf(counts, group)))];
+  return [...new Set(groups.flatMap((group) => lineageOf(layout, group)))];
 }
 
 function partitionsText(partitions: readonly Partition[]): string {

@@ -11,7 +11,7 @@ import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
 import type { Freshness, Operation, OperationResult } from '../core/index.ts';
 import type { Reply, ReplyOf } from '../core/procedures/requests.ts';
-import { GroupSplitError, heirsAfter } from '../core/routing/addresses.ts';
+import { addressOf, GroupSplitError, heirsAfter } from '../core/routing/addresses.ts';
 import { refreshLayout } from '../calls/current-layout.ts';
 
 export class Partition {
@@ -20,7 +20,7 @@ export class Partition {
   readonly address: GroupAddress;
 
   static of(layout: Pick<Layout, 'formerCounts'>, group: GroupId): Partition {
-    return new Partition({ group, splits: splitsOf(layout) });
+    return new Partition(addressOf(layout, group));
   }
 
   static ofKey(layout: Layout, key: Uint8Array): Partition {

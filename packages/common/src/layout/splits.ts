@@ -94,8 +94,8 @@ export function ancestorOf(counts: Counts, group: GroupId, splits: number): Grou
 }
 
 /** The groups that have held this group's hashes, under each count. The last is the group itself. @internal */
-export function lineageOf(counts: Counts, group: GroupId): GroupId[] {
-  return counts.map((_, splits) => ancestorOf(counts, group, splits));
+export function lineageOf(layout: Counted, group: GroupId): GroupId[] {
+  return countsOf(layout).map((_, splits, counts) => ancestorOf(counts, group, splits));
 }
 
 /** The number of splits after which the group first existed. @internal */

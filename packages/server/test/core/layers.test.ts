@@ -223,6 +223,28 @@ it('in the server, only one folder knows the keys of the attachments of a value'
   expect([...new Set(folders)]).toEqual(['server/src/core/state/attachments']);
 });
 
+describe('the knowledge of splits', () => {
+  it("only the splits' own files, and salvage, divide the state of a group", () => {
+    const own = /core\/(state\/(splits|heirs)|features\/splits)\/|tools\/salvage\//;
+    const outside = filesIn(['server'], /\b(Division|Heir)\b/).filter((file) => !own.test(file));
+    // These three pass the heir of a cut on to `state/heirs`.
+    expect(outside.map((file) => path.posix.basename(file)).sort()).toEqual([
+      'group-state.ts',
+      'key-value-machine.ts',
+      'state-machine.ts',
+    ]);
+  });
+
+  it('reaches no further file', () => {
+    const names =
+      /\bGroupAddress\b|GroupSplitError|\bheirs?(?![a-z])|Heir|AfterSplit|[sS]plitsOf|(?<!#)[cC]ountsOf\(|[.#]splits\b|lineageOf|ancestorOf|layoutAfter|[fF]ormerCounts/;
+    const outsideComments = new RegExp(`^(?!\\s*(\\*|/\\*|//)).*(${names.source})`, 'm');
+    const packages = ['common', 'server', 'client', 'cli', 'dashboard', 'http', 'redis', 'testing'];
+    // Lower this number when a file stops using these names.
+    expect(filesIn(packages, outsideComments).length).toBeLessThanOrEqual(134);
+  });
+});
+
 describe('above the servers', () => {
   const filesWith = (pattern: RegExp): string[] => filesIn(['client', 'cli', 'dashboard', 'http', 'redis'], pattern);
 

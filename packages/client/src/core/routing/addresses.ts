@@ -8,7 +8,7 @@ import type { Counts, GroupAddress } from '@kvorum/common/internal';
 import { countsOf, dataGroups, heirsOf, splitsOf } from '@kvorum/common/internal';
 
 /** @internal */
-export function addressOf(layout: Layout, group: GroupId): GroupAddress {
+export function addressOf(layout: Pick<Layout, 'formerCounts'>, group: GroupId): GroupAddress {
   return { group, splits: splitsOf(layout) };
 }
 

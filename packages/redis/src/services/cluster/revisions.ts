@@ -7,7 +7,7 @@
 import type { GroupId, NodeLayout, Version } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
 import type { GroupStatus, HistoryLimits, KeyScope, Unchecked } from '@kvorum/common/internal';
-import { countsOf, fieldsOf, lineageOf } from '@kvorum/common/internal';
+import { fieldsOf, lineageOf } from '@kvorum/common/internal';
 import type { OwnCluster } from './own-cluster.ts';
 
 /** For each scope, a revision after which none of its keys has changed. */
@@ -36,7 +36,7 @@ export class Revisions {
   historyLimitsOf(group: GroupId): HistoryLimits | undefined {
     const { layout } = this.#cluster;
     let limits = this.#ownLimitsOf(group);
-    for (const ancestor of layout === undefined ? [] : lineageOf(countsOf(layout), group)) {
+    for (const ancestor of layout === undefined ? [] : lineageOf(layout, group)) {
       const former = this.#ownLimitsOf(ancestor);
       if (limits === undefined || former === undefined) return undefined;
       limits = {

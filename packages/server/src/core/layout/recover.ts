@@ -17,7 +17,7 @@ import { refuse, refuseUnknown } from './refusal.ts';
 import type { Spare } from './roster.ts';
 import { addNode, markNodes, nextEpoch, targetNodes, usableSpares } from './roster.ts';
 import type { SplitFacts } from './split.ts';
-import { continuesCounts, hasCommittedSplit } from './split.ts';
+import { continuesCounts, hasCommittedSplit, keepsSplits } from './split.ts';
 
 type Recover = Extract<ClusterChange, { type: 'recover' }> & { readonly facts?: readonly SplitFacts[] };
 
@@ -116,4 +116,11 @@ function refuseRecovery(layout: Layout, { epoch, lost, groups }: Recover, isDown
  */
 function isAvailable(group: GroupLayout, isDown: IsDown): boolean {
   return hasQuorum(group.members, isDown) && (!hasStarted(group) || hasQuorum(group.move?.members ?? [], isDown));
+}
+
+/** Whether a recovery has continued from before one of the former layout's splits. */
+export function undoesSplit(layout: Layout, former: Layout): boolean {
+  const [metadata] = layout.groups;
+  const isRecovered = metadata !== undefined && isRecoveredSince(metadata, former.groups[0]?.configuration ?? 0);
+  return isRecovered && former.formerCounts !== undefined && !keepsSplits(layout, former);
 }

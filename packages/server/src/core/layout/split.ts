@@ -107,6 +107,11 @@ export function continuesCounts(counts: Counts, former: Counts): boolean {
   return former.every((count, splits) => count === counts[splits]);
 }
 
+/** Whether the layout has the partitions of the former one, after any number of further splits. */
+export function keepsSplits(layout: Layout, former: Layout): boolean {
+  return continuesCounts(countsOf(layout), countsOf(former));
+}
+
 function refuseCount(present: number, count: number): Refused | undefined {
   const now = `the cluster has ${pluralize(present, 'partition')}`;
   if (count < present) {

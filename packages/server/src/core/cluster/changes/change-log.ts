@@ -7,7 +7,7 @@
  */
 import type { Counter, Gauge, GroupLayout, Layout, Logger, Metrics, Move, NodeId, NodeLayout } from '@kvorum/common';
 import { formatAddress, hostsOf, nodeName } from '@kvorum/common';
-import { intendedMembers, isSplitting, nodeNames, plannedCountsOf, splitsOf, Topology } from '@kvorum/common/internal';
+import { intendedMembers, isSplitting, nodeNames, plannedCountsOf, Topology } from '@kvorum/common/internal';
 import { removalOf } from '../../layout/roster.ts';
 import { hasCommittedSplit } from '../../layout/split.ts';
 
@@ -91,7 +91,7 @@ export class ChangeLog {
   #logSplit(before: Layout, layout: Layout): void {
     const { epoch } = layout;
     const count = layout.groups.length - 1;
-    const hasCommitted = splitsOf(layout) > splitsOf(before);
+    const hasCommitted = layout.groups.length > before.groups.length;
     if (hasCommitted) {
       const message = `the split from ${before.groups.length - 1} into ${count} partitions has committed`;
       this.#logger.info(message, { event: 'split.committed', epoch });

@@ -19,12 +19,11 @@ import type {
   Settings,
 } from '@kvorum/common';
 import { clusterVersionOf, formatAddress, isSameAddress, METADATA_GROUP, nodeName } from '@kvorum/common';
-import { countsOf } from '@kvorum/common/internal';
 import { majorityOf } from '@kvorum/consensus';
 import { applyChange } from '../../layout/apply-change.ts';
-import { isRecoveredSince } from '../../layout/recover.ts';
+import { undoesSplit } from '../../layout/recover.ts';
 import { layoutChange, storedLayout } from '../../layout/replicated-layout.ts';
-import { continuesCounts } from '../../layout/split.ts';
+import { keepsSplits } from '../../layout/split.ts';
 import type { Waiter } from '../../messages/waiter.ts';
 import { mark } from '../../support/marks.ts';
 import type { Heartbeats } from '../peers/heartbeats.ts';
@@ -228,7 +227,7 @@ export class LayoutManager {
     if (highestNumberIn(layout) > highestNumberIn(this.#layout) + EPOCH_LEAP_MAX)
       return 'a node ID or configuration number is implausibly high';
     if (layout.nodes.some(({ id }) => id > (layout.nodeIds?.last ?? id))) return 'it would assign a node ID twice';
-    if (layout.routing !== this.#layout.routing || !continuesCounts(countsOf(layout), countsOf(this.#layout)))
+    if (layout.routing !== this.#layout.routing || !keepsSplits(layout, this.#layout))
       return 'it changes the partitioning of the keys';
     if (layout.nodes.some((node) => node.id === self && node.instance !== instance))
       return "it gives this node's ID to another data directory";
@@ -246,13 +245,6 @@ export class LayoutManager {
   #replicatedLayout(): Layout | undefined {
     return storedLayout(this.#host.replicas.get(METADATA_GROUP)?.applied);
   }
-}
-
-/** Whether a recovery has continued from before one of the former layout's splits. */
-function undoesSplit(layout: Layout, former: Layout): boolean {
-  const [metadata] = layout.groups;
-  const isRecovered = metadata !== undefined && isRecoveredSince(metadata, former.groups[0]?.configuration ?? 0);
-  return isRecovered && former.formerCounts !== undefined && !continuesCounts(countsOf(layout), countsOf(former));
 }
 
 /** The highest node ID or configuration number in the layout. Later layouts count up from it. */

@@ -7,7 +7,7 @@
  */
 import type { GroupId, GroupReply, GroupRequest, Layout, Version, Versioned } from '@kvorum/common';
 import { groupOfKey, isReadReply } from '@kvorum/common';
-import { countsOf, lineageOf } from '@kvorum/common/internal';
+import { lineageOf } from '@kvorum/common/internal';
 import { refusal } from '../../messages/replies.ts';
 import type { Waiter } from '../../messages/waiter.ts';
 import type { Attachments } from '../../state/attachments/attachments.ts';
@@ -60,7 +60,7 @@ function hasAnsweredFor(key: Uint8Array, layout: Layout, group: GroupId, answer:
   const present = groupOfKey(layout, key);
   if (group === present) return true;
   const isEmpty = answer.type === 'page' && answer.count === 0 && answer.next === undefined;
-  return !isEmpty && lineageOf(countsOf(layout), present).includes(group);
+  return !isEmpty && lineageOf(layout, present).includes(group);
 }
 
 function readOwner(pages: Attachments, get: Get, done: (owner: Uint8Array | undefined) => void): void {

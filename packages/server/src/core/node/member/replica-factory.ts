@@ -6,7 +6,7 @@
  */
 import type { GroupId, GroupLayout } from '@kvorum/common';
 import { clusterVersionOf, METADATA_GROUP } from '@kvorum/common';
-import { countsOf, lineageOf } from '@kvorum/common/internal';
+import { lineageOf } from '@kvorum/common/internal';
 import type { ReplicaHost } from '../../replication/group-replica.ts';
 import { GroupReplica } from '../../replication/group-replica.ts';
 import type { NodeServices } from '../../replication/node-services.ts';
@@ -91,7 +91,7 @@ export class ReplicaFactory {
 
   /** The clock of the nearest ancestor whose replica on this node is not empty. */
   #parentClockOf(group: GroupId): ClockReading | undefined {
-    return lineageOf(countsOf(this.#host.layout()), group)
+    return lineageOf(this.#host.layout(), group)
       .filter((ancestor) => ancestor !== group)
       .flatMap((ancestor) => this.#host.replicas.get(ancestor)?.readClock() ?? [])
       .at(-1);
