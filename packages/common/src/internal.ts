@@ -83,7 +83,6 @@ export {
   retainedHeadKeyOf,
   RETENTION_RECORDS,
   retentionKeyOf,
-  withoutRetainedPages,
 } from './keys/retained-pages.ts';
 export type {
   HistoryAnswer,

@@ -8,12 +8,11 @@
  * value is the Unix time in milliseconds, a comma, the size of the pages, a comma, and the former linking key.
  */
 import { bytesToMapKey, mapKeyToBytes } from '../encoding/codec.ts';
-import { ATTACHMENT_ID_BYTES, attachmentIdOf, hiddenKinds, isOfKind, keyOfId } from './hidden-keys.ts';
+import { hiddenKinds, keyOfId } from './hidden-keys.ts';
 import type { KeyRange, Version } from './records.ts';
 import { keysWith } from './records.ts';
 
 const RECORD_PREFIX = `${hiddenKinds.temporary}r`;
-const HEAD_KEY_BYTES = hiddenKinds.attachment.length + ATTACHMENT_ID_BYTES;
 const HEAD_PAGE = '0';
 
 /** @internal */
@@ -78,21 +77,4 @@ export function decodeRetention(entry: {
   const [, timeMs = 0, bytes = 0, owner = ''] = /^(\d{1,15}),(\d{1,15}),(.*)$/s.exec(bytesToMapKey(value)) ?? [];
   const id = bytesToMapKey(key.subarray(RECORD_PREFIX.length));
   return { id, version, timeMs: Number(timeMs), bytes: Number(bytes), owner: mapKeyToBytes(owner) };
-}
-
-/**
- * Returns a filter that drops retained pages, and those that a fence has discarded. It must see the entries of one
- * group, in key order. @internal
- */
-export function withoutRetainedPages(discardedBefore: Version): (entry: KeyVersion) => boolean {
-  let currentId: string | undefined;
-  let isRetained = false;
-  return ({ key, version }) => {
-    if (!isOfKind(key, 'attachment')) return true;
-    if (version < discardedBefore) return false;
-    const id = attachmentIdOf(key);
-    if (id !== currentId) isRetained = bytesToMapKey(key.subarray(HEAD_KEY_BYTES)) === HEAD_PAGE;
-    currentId = id;
-    return !isRetained;
-  };
 }

@@ -11,13 +11,14 @@
 import type { GroupId, GroupReply, PageEntry, Served } from '@kvorum/common';
 import { ANY_PAGE, keysWith, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ClientAccount, GroupAddress } from '@kvorum/common/internal';
-import { isSaved, Holdings, unlistedAccount, withoutRetainedPages } from '@kvorum/common/internal';
+import { isSaved, Holdings, unlistedAccount } from '@kvorum/common/internal';
 import type { ReaderId } from '../../messages/reader-id.ts';
 import { readerOfClient } from '../../messages/reader-id.ts';
 import { refusal } from '../../messages/replies.ts';
 import { storedDiscardFence } from '../../state/attachments/discard-table.ts';
 import type { LogState } from '../../replication/applied-view.ts';
 import type { ReadSource } from '../../scheduling/read-scheduler.ts';
+import { withoutRetainedPages } from '../../state/attachments/retained-filter.ts';
 import { storedApplied } from '../../state/group-state.ts';
 import { withLifetime } from '../../state/key-value/key-record.ts';
 import { MACHINE_RECORD } from '../../state/state-machine.ts';

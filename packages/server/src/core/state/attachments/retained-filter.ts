@@ -1,6 +1,7 @@
 /** Hides the retained pages of deleted collections from backups, and from the count before a restore. Stateless. */
 import type { KeyRange, OrderedRecords, Version } from '@kvorum/common';
 import { equalBytes } from '@kvorum/common';
+import type { KeyVersion } from '@kvorum/common/internal';
 import { RETENTION_RECORDS, SAVED_HIDDEN_KEYS } from '@kvorum/common/internal';
 import { isInRange } from '../../storage/key-order.ts';
 import { Attachments, isAttachment } from './attachments.ts';
@@ -22,16 +23,27 @@ export function retentionVersionOf(keys: Keys, key: Uint8Array, version: Version
 
 /** Returns a test for the keys of one scan. It reads nothing for a collection whose head it sees first. */
 export function retainedPageTest(keys: Keys): (key: Uint8Array) => boolean {
+  return perCollection(
+    (pages, first) =>
+      !equalBytes(first, pages.head) && keys.get(pages.retentionRecord) !== undefined && !pages.isInUse(keys),
+  );
+}
+
+/** Returns a filter for all entries of a group, in key order. It also drops the pages that a fence has discarded. */
+export function withoutRetainedPages(discardedBefore: Version): (entry: KeyVersion) => boolean {
+  const isRetained = perCollection((pages, first) => equalBytes(first, pages.retainedHead));
+  return ({ key, version }) => !isAttachment(key) || (version >= discardedBefore && !isRetained(key));
+}
+
+/** Returns a test of keys, which judges all pages of a collection by the first one that it sees. */
+function perCollection(judge: (pages: Attachments, first: Uint8Array) => boolean): (key: Uint8Array) => boolean {
   let currentId: string | undefined;
-  let isRetained = false;
+  let verdict = false;
   return (key) => {
     const pages = isAttachment(key) ? Attachments.at(key) : undefined;
     if (pages === undefined) return false;
-    if (pages.id !== currentId) {
-      isRetained =
-        !equalBytes(key, pages.head) && keys.get(pages.retentionRecord) !== undefined && !pages.isInUse(keys);
-      currentId = pages.id;
-    }
-    return isRetained;
+    if (pages.id !== currentId) verdict = judge(pages, key);
+    currentId = pages.id;
+    return verdict;
   };
 }
