@@ -1,6 +1,6 @@
 /**
- * The attachments of one value, such as the pages of a Redis collection. Only this folder knows their keys; hidden-keys.ts
- * has the format. Immutable. Reads throw `COLD`.
+ * The attachments of one value, such as the pages of a Redis collection. Only this folder knows their keys;
+ * hidden-keys.ts has the format. Immutable. Reads throw `COLD`.
  */
 import type { KeyRange, Records, Versioned } from '@kvorum/common';
 import { keysWith, mapKeyToBytes } from '@kvorum/common';
