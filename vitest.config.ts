@@ -58,8 +58,6 @@ const shared = {
   pool: 'forks',
   isolate: false,
   exclude: [...defaultExclude, ...laterTiers, ...resting],
-  // One more than the cores of a small machine, because some tests wait.
-  maxWorkers: 3,
   sequence: { groupOrder: 2 },
   // For a machine that is busy with other work: what takes long there is no failure.
   testTimeout: 400_000,
@@ -99,6 +97,8 @@ const forDownloads = { env: NODE_EXTRA_CA_CERTS === undefined ? {} : { NODE_EXTR
 export default defineConfig({
   test: {
     ...shared,
+    // One more than the cores of a small machine, because some tests wait. A project's own would override the flag.
+    maxWorkers: 3,
     tags: [{ name: 'release', description: 'A slow case in a file of an earlier tier.', skip: tier !== 'release' }],
     reporters: tier === 'quick' ? ['default', new CpuBudget()] : ['default'],
     projects: [
