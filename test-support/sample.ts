@@ -1,7 +1,9 @@
 /**
- * Samples of seeds and cases, which are the same at every commit. `sampleOf` and `runsOf` shorten the quick and CI
- * tiers. `completeOr`, `thinned` and `pairsOf` shorten the release tier too, unless the variable COMPLETE is 1.
+ * Samples of seeds and cases. `sampleOf` and `runsOf` shorten the quick and CI tiers. `completeOr`, `thinned`,
+ * `pairsOf` and `inTurn` shorten the release tier too, unless the variable COMPLETE is 1. Only `inTurn` depends on the
+ * commit.
  */
+import { spawnSync } from 'node:child_process';
 import { isCompleteRun, tierOfRun } from './tier.ts';
 
 const takesAll = tierOfRun() === 'release';
@@ -26,6 +28,14 @@ export function thinned<T>(all: readonly T[], stride: number): readonly T[] {
   return completeOr(all, everyNth(all, stride));
 }
 
+/**
+ * Like `thinned`, but in the release tier the number of commits selects the first item. So `stride` commits in a row
+ * cover all items.
+ */
+export function inTurn<T>(all: readonly T[], stride: number, turn = takesAll ? countCommits() : 0): readonly T[] {
+  return completeOr(all, everyNth(all.slice(turn % Math.min(stride, all.length)), stride));
+}
+
 /** Every pair of a row and a column in a complete run. Any other run gets a diagonal, which has each row and column. */
 export function pairsOf<Row, Column>(rows: readonly Row[], columns: readonly Column[]): [Row, Column][] {
   const all = rows.flatMap((row) => columns.map((column): [Row, Column] => [row, column]));
@@ -40,6 +50,12 @@ export function pairsOf<Row, Column>(rows: readonly Row[], columns: readonly Col
 /** The seeds from 1 to `last`. */
 export function seedsUpTo(last: number): number[] {
   return Array.from({ length: last }, (_, place) => place + 1);
+}
+
+/** Returns 0 outside of a git repository. */
+function countCommits(): number {
+  const { status, stdout } = spawnSync('git', ['rev-list', '--count', 'HEAD'], { encoding: 'utf8' });
+  return status === 0 ? Number(stdout) : 0;
 }
 
 function everyNth<T>(all: readonly T[], stride: number): readonly T[] {

@@ -1,11 +1,11 @@
-/** The first seeds of the gateway scenario: one in CI, and twenty for a release and for the mutants. */
+/** The first seeds of the gateway scenario: one in CI, five in turn for a release, and twenty for the mutants. */
 import { expect, it } from 'vitest';
-import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
+import { inTurn, sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { runGatewayChaos } from './support/chaos/scenario.ts';
 
 // The seeds share one test, because a mutant names a single test.
 it('Redis clients see a serial order under faults', async () => {
-  for (const seed of sampleOf(seedsUpTo(20), 20)) {
+  for (const seed of sampleOf(inTurn(seedsUpTo(20), 4), 20)) {
     const { failure } = await runGatewayChaos(seed);
     expect(failure, failure).toBeUndefined();
   }

@@ -28,6 +28,8 @@ const vitest = await startVitest('test', [], {
   // Node.js must load the product itself, or the hooks would not see it.
   server: { deps: { external: [/\/packages\/[^/]+\/(?:src|dist)\//] } },
   setupFiles: [fileURLToPath(new URL('try-test-setup.js', import.meta.url))],
+  // Any one of a test's seeds may be the one that catches the mutant.
+  env: { COMPLETE: '1' },
   provide: { sources },
 });
 process.stdout.write(JSON.stringify(tests.map(resultOf)));

@@ -1,6 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { inTurn } from '@kvorum/test-support/sample';
 import { temporaryDirectory } from '@kvorum/test-support/temporary-directory';
 import { isCompleteRun, tierOfRun } from '@kvorum/test-support/tier';
 import CpuBudget, { REFERENCE_MS } from './cpu-budget.ts';
@@ -16,6 +17,15 @@ it('takes the tier of a run from TIER', () => {
 it('takes complete lists only if COMPLETE is 1', () => {
   expect(['1', '0', ''].map(isCompleteRun)).toEqual([true, false, false]);
   expect(() => isCompleteRun('yes')).toThrow('COMPLETE takes 1 or 0, not "yes"');
+});
+
+it('gives each case a turn, and leaves no turn empty', () => {
+  const turnsOf = (cases: string, stride: number) => [0, 1, 2].map((turn) => inTurn([...cases], stride, turn).join(''));
+  vi.stubEnv('COMPLETE', '0');
+  expect(turnsOf('abcd', 3)).toEqual(['ad', 'b', 'c']);
+  expect(turnsOf('ab', 3)).toEqual(['a', 'b', 'a']);
+  vi.stubEnv('COMPLETE', '1');
+  expect(turnsOf('ab', 3)).toEqual(['ab', 'ab', 'ab']);
 });
 
 it.runIf(spawnSync('git', ['--version']).status === 0)(

@@ -1,5 +1,8 @@
-/** The first seeds of the index scenario: one of every other load in CI, and ten of each load otherwise. */
-import { sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
+/**
+ * The first seeds of the index scenario. CI runs one with every other load. Each load gets two in turn for a release,
+ * and ten for the mutants.
+ */
+import { inTurn, sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { expect, it } from 'vitest';
 import { loads } from './chaos/loads.ts';
 import { runIndexChaos } from './chaos/scenario.ts';
@@ -8,7 +11,7 @@ import { runIndexChaos } from './chaos/scenario.ts';
 it.each(sampleOf(loads, 2).map((load) => [load.name, load] as const))(
   'indexes keep their invariants: %s',
   async (_, load) => {
-    for (const seed of sampleOf(seedsUpTo(10), 10)) {
+    for (const seed of sampleOf(inTurn(seedsUpTo(10), 5), 10)) {
       const { failure } = await runIndexChaos(load, seed);
       expect(failure, failure).toBeUndefined();
     }
@@ -16,5 +19,5 @@ it.each(sampleOf(loads, 2).map((load) => [load.name, load] as const))(
 );
 
 it('a seed determines the trace', { tags: 'release' }, async () => {
-  for (const load of loads) expect(await runIndexChaos(load, 2)).toEqual(await runIndexChaos(load, 2));
+  for (const load of inTurn(loads, 3)) expect(await runIndexChaos(load, 2)).toEqual(await runIndexChaos(load, 2));
 });

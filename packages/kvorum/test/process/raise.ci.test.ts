@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, renameSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { extract } from '@kvorum/test-support/fixture';
-import { sampleOf } from '@kvorum/test-support/sample';
+import { inTurn, sampleOf } from '@kvorum/test-support/sample';
 import { testBench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
@@ -33,7 +33,7 @@ async function expectWhole(cluster: Cluster): Promise<void> {
 describe.each(sampleOf(COMMITS, COMMITS.length))('the data of %s', (commit) => {
   const places = commit === 'bef07cfe' ? [0, 1, 2, 3] : [0, 1, 2];
 
-  it.each(sampleOf(places, places.length))('opens without the directory number %i', async (missing) => {
+  it.each(inTurn(places, places.length))('opens without the directory number %i', async (missing) => {
     const cluster = await stoppedCluster(commit);
     const present = places.filter((place) => place !== missing);
     await Promise.all(present.map((place) => cluster.start(place).address()));
