@@ -59,15 +59,18 @@ async function run(chosen: readonly Part[], checksOf: (part: Part) => readonly s
       summaries.push(summary);
     }
   }
-  await Promise.all([runLane('main'), runLane('background')]);
-  await runLane('alone');
+  async function runForeground(): Promise<void> {
+    await runLane('deadlines');
+    await Promise.all([runLane('main'), runLane('installs')]);
+  }
+  await Promise.all([runForeground(), runLane('background')]);
   print(`\nThis run took ${minutes(process.uptime())}:\n${summaries.join('\n')}\n`);
   return true;
 }
 
 function printStatus(): void {
   const results = readResults();
-  const laneSeconds = { main: 0, background: 0, alone: 0 };
+  const laneSeconds = { deadlines: 0, main: 0, installs: 0, background: 0 };
   for (const part of parts) {
     const { name, lane, checks } = part;
     const seconds = checks.reduce((sum, check) => sum + (results.get(check)?.partSeconds ?? 0), 0);
@@ -75,9 +78,9 @@ function printStatus(): void {
     const passed = `${checks.length - remainingOf(part).length} of ${checks.length} passed`;
     print(`${name.padEnd(14)} ${lane.padEnd(10)} ${passed.padStart(17)} ${minutes(seconds).padStart(9)}`);
   }
-  const { main, background, alone } = laneSeconds;
-  const total = minutes(Math.max(main, background) + alone);
-  print(`Total: ${total} (main ${minutes(main)} beside background ${minutes(background)}, alone ${minutes(alone)})`);
+  const { deadlines, main, installs, background } = laneSeconds;
+  const lanes = Object.entries(laneSeconds).map(([lane, seconds]) => `${lane} ${minutes(seconds)}`);
+  print(`Total: ${minutes(Math.max(deadlines + Math.max(main, installs), background))} (${lanes.join(', ')})`);
   print(`The time of each test file is in ${RESULTS_FILE}.`);
   if (process.getuid?.() !== 0) print('Without root, the tests of full and failing disks are skipped.');
   print(`${parts.filter(hasPassed).length} of ${parts.length} parts have passed.`);

@@ -9,10 +9,14 @@ import type { Step } from '../step.ts';
 import { MANUAL_TESTS } from './inputs.ts';
 
 /**
- * The parts of a lane run one after another. The lane `main` has the parts that wait for servers and timers. The lane
- * `background` only computes, and runs beside it at a lower priority. The lane `alone` runs after both.
+ * The parts of a lane run one after another.
+ *
+ * - `deadlines` runs first, because other servers would starve its own.
+ * - `main` follows. It has most tests of real servers.
+ * - `installs` runs beside `main`. It runs one file at a time, and often waits for downloads.
+ * - `background` only computes. It runs from the start at a lower priority, and so takes the processors' idle time.
  */
-export type Lane = 'main' | 'background' | 'alone';
+export type Lane = 'deadlines' | 'main' | 'installs' | 'background';
 
 export interface Part {
   readonly name: string;
@@ -29,8 +33,29 @@ type Definition = Omit<Part, 'checks'> & { readonly pattern?: RegExp };
 
 const DEFINITIONS: readonly Definition[] = [
   {
+    name: 'windows',
+    summary: 'Node.js for Windows under Wine, with a kill and a restart',
+    lane: 'installs',
+    pattern: /\/test\/install\/windows\./,
+    needs: ['wine'],
+  },
+  {
+    name: 'platforms',
+    summary: 'package managers, bundlers, Next.js, PM2 and a single executable',
+    lane: 'installs',
+    pattern: /\/test\/install\/platforms\//,
+    needs: [],
+  },
+  {
+    name: 'install',
+    summary: 'every way of installing, and the site',
+    lane: 'installs',
+    pattern: /\/test\/install\//,
+    needs: ['chromium'],
+  },
+  {
     name: 'manual',
-    summary: 'the manual, its site and the examples',
+    summary: 'the manual and the examples',
     lane: 'main',
     pattern: MANUAL_TESTS,
     needs: ['chromium', 'curl', 'python3', 'prometheus'],
@@ -41,27 +66,6 @@ const DEFINITIONS: readonly Definition[] = [
     lane: 'main',
     pattern: /\/test\/upgrade\//,
     needs: [],
-  },
-  {
-    name: 'windows',
-    summary: 'Node.js for Windows under Wine, with a kill and a restart',
-    lane: 'main',
-    pattern: /\/test\/install\/windows\./,
-    needs: ['wine'],
-  },
-  {
-    name: 'platforms',
-    summary: 'package managers, bundlers, Next.js, PM2 and a single executable',
-    lane: 'main',
-    pattern: /\/test\/install\/platforms\//,
-    needs: [],
-  },
-  {
-    name: 'install',
-    summary: 'every way of installing',
-    lane: 'main',
-    pattern: /\/test\/install\//,
-    needs: ['chromium'],
   },
   {
     name: 'redis',
@@ -87,16 +91,41 @@ const DEFINITIONS: readonly Definition[] = [
   {
     name: 'bad-machine',
     summary: 'each fault of one machine, against what users do',
-    lane: 'alone',
+    lane: 'deadlines',
     pattern: /\/bad-machine\.release\./,
     needs: ['gcc', 'libc6-dev', 'haproxy', 'iproute2', 'nftables', 'strace'],
   },
   {
     name: 'exclusive',
     summary: 'failovers with deadlines, local clusters and the released data',
-    lane: 'alone',
+    lane: 'deadlines',
     pattern: /\/test\/exclusive\//,
-    needs: ['chromium', 'openssl', 'redis-server', 'redis-tools', 'python3-redis', 'ruby-sidekiq', 'haproxy', 'nginx'],
+    needs: [
+      'chromium',
+      'openssl',
+      'redis-server',
+      'redis-tools',
+      'python3-redis',
+      'ruby-sidekiq',
+      'haproxy',
+      'nginx',
+      'strace',
+    ],
+  },
+  // This part leads its lane because its runs have a time limit, and the lane `deadlines` leaves the most idle time.
+  {
+    name: 'mutants',
+    summary: 'a rotating sample of the mutants',
+    lane: 'background',
+    script: ['mutants', '--sample'],
+    needs: [],
+  },
+  {
+    name: 'cores',
+    summary: 'the deterministic cores, and the clients on virtual time',
+    lane: 'background',
+    pattern: /^packages\/(?:(?:common|consensus)\/test\/|server\/test\/core\/|.*(?:-chaos|\/idle-requests)\.)/,
+    needs: [],
   },
   {
     name: 'simulator',
@@ -136,13 +165,6 @@ const DEFINITIONS: readonly Definition[] = [
     summary: 'seeds until every rare branch was reached',
     lane: 'background',
     script: ['simulate:coverage'],
-    needs: [],
-  },
-  {
-    name: 'mutants',
-    summary: 'a rotating sample of the mutants',
-    lane: 'background',
-    script: ['mutants', '--sample'],
     needs: [],
   },
 ];

@@ -16,7 +16,7 @@ import { FOLDER, forgetResults, saveResult } from './results.ts';
 import type { WorkingTree } from './working-tree.ts';
 
 const FILE_REPORTER = fileURLToPath(new URL('file-reporter.js', import.meta.url));
-/** Replaces the timeout of a test in the background, where its duration depends on the other lane. */
+/** Replaces the timeout of a test in the background, where its duration depends on the other lanes. */
 const BACKGROUND_TIMEOUT_MS = 3_600_000;
 
 /** Returns the part's lines of the summary. */
