@@ -10,7 +10,7 @@ import { until, WAIT_MS_MAX } from '../servers/deadline.ts';
 import { print } from '../servers/print.ts';
 import { keyInGroup, keyOfEachGroup } from '../servers/test-client.ts';
 import { Workers } from '../servers/workers.ts';
-import type { Workload } from '../servers/workload.ts';
+import type { Workload } from '../servers/fault-run.ts';
 import type { RedisCluster } from './redis-cluster.ts';
 import type { Keys } from './appends.ts';
 import { Appends } from './appends.ts';

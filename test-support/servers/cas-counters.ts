@@ -7,7 +7,7 @@ import { expect } from 'vitest';
 import { completeOr } from '../sample.ts';
 import type { Cluster } from './cluster.ts';
 import { until, WAIT_MS_MAX } from './deadline.ts';
-import type { Workload } from './workload.ts';
+import type { Workload } from './fault-run.ts';
 import { Workers } from './workers.ts';
 
 const THINK_MS = 20;

@@ -19,9 +19,6 @@ import { SecurityDirectory } from './security-directory.ts';
 import type { ServerProcess, Status } from './server-process.ts';
 import { TestClient } from './test-client.ts';
 
-/** The values of `partitions` for a test of both shapes: one partition with a single leader, and twelve partitions. */
-export const SHAPES = ['default', 12] as const;
-
 /** What it has of `Start` applies to every start of every node. */
 export interface ClusterOptions extends Start {
   /** Default: 12, so that a test covers two-phase commit. `default` leaves the choice to the servers. */
@@ -168,11 +165,11 @@ export class Cluster {
     });
   }
 
-  /** Waits until the witness suspects the node, or no longer does. */
-  async untilSuspected(node: ClusterNode, witness: ClusterNode, isSuspected = true): Promise<void> {
-    await until(`${isSuspected ? 'a' : 'the end of a'} suspicion`, WAIT_MS_MAX, async () => {
+  /** Waits until the witness suspects the node. */
+  async untilSuspected(node: ClusterNode, witness: ClusterNode): Promise<void> {
+    await until('suspicion', WAIT_MS_MAX, async () => {
       const { nodes = [] } = await witness.server.status();
-      return nodes.some((each) => each.address.endsWith(`:${node.address.port}`) && each.suspected === isSuspected);
+      return nodes.some((each) => each.address.endsWith(`:${node.address.port}`) && each.suspected);
     });
   }
 

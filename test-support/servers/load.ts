@@ -10,6 +10,7 @@ import { checkHistory } from '@kvorum/linearizability';
 import { expect } from 'vitest';
 import type { Bench } from './bench.ts';
 import { pause, until, WAIT_MS_MAX } from './deadline.ts';
+import type { Workload } from './fault-run.ts';
 import type { TestClient } from './test-client.ts';
 import { keyInGroup } from './test-client.ts';
 
@@ -90,6 +91,11 @@ export class Load {
       for (let counter = 0; counter < COUNTERS; counter += 1) load.#count(client, `counter-${place}-${counter}`);
     }
     return load;
+  }
+
+  /** A workload in which no operation may fail. */
+  asWorkload(reader: LoadClient): Workload {
+    return { progress: () => this.progressOfEach(), check: () => this.check(reader) };
   }
 
   /** Waits for so many more answers in all. */

@@ -1,6 +1,6 @@
 /**
  * Clients of the gateways of three real servers. A rate limiter on one key is exact, and histories that are recorded
- * while each node is killed and restarted pass the checkers, with either setting of the leaders.
+ * while the nodes are killed, in turn and then all at once, pass the checkers, with either setting of the leaders.
  */
 import { RateLimiterRedis, RateLimiterRes } from 'rate-limiter-flexible';
 import { beforeAll, expect, it } from 'vitest';
@@ -10,7 +10,10 @@ import { formRedisCluster } from '@kvorum/test-support/redis/redis-cluster';
 import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { sharedBench, testBench } from '@kvorum/test-support/servers/bench';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
+import { FaultRun } from '@kvorum/test-support/servers/fault-run';
+import { allKilled, killed } from '@kvorum/test-support/servers/faults';
 import { print } from '@kvorum/test-support/servers/print';
+import { startConsumerGroup } from './consumer-group.ts';
 
 const PLACES = [0, 1, 2];
 const PARTITIONS = 4;
@@ -77,7 +80,7 @@ it('a rate limiter on three gateways is exact and shares commits', { timeout: 12
   expect(commits / calls).toBeLessThan(COMMITS_PER_CALL_MAX);
 });
 
-// faults.ci.test.ts runs the same clients through the same kills with even leaders.
+// faults.ci.test.ts runs `startHistories` through the same kills with even leaders.
 const rounds = completeOr(seedsUpTo(2 * ROUNDS), [2]).map((round) => ({
   round,
   mode: round % 2 === 1 ? 'even' : 'single',
@@ -87,7 +90,7 @@ it.each(rounds)(
   'records correct histories under kills, $mode, round $round',
   { timeout: 300_000 },
   async ({ round, mode }) => {
-    const { cluster, start } = servers;
+    const { cluster, ports } = servers;
     const admin = await cluster.connect();
     await admin.cluster.change({ type: 'leaders', mode });
     await admin.close();
@@ -95,15 +98,14 @@ it.each(rounds)(
       const leaders = await Promise.all(seedsUpTo(PARTITIONS).map((group) => cluster.leaderOf(group)));
       return (new Set(leaders).size === 1) === (mode === 'single');
     });
-    const { progress, check } = await startHistories(testBench(), servers, round);
-    await progress();
-    for (const place of PLACES) {
-      await cluster.node(place).kill();
-      await progress();
-      start(place);
-      await cluster.healthy();
-      await progress();
-    }
-    await check();
+    const bench = testBench();
+    const run = new FaultRun(servers, [
+      await startHistories(bench, servers, round),
+      await startConsumerGroup(bench, ports, `${round}/jobs`),
+    ]);
+    await run.progress();
+    for (const place of PLACES) await run.endure(killed(cluster, place));
+    await run.endure(allKilled(cluster), []);
+    await run.check();
   },
 );

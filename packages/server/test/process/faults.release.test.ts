@@ -1,21 +1,23 @@
 /**
- * Runs real servers under every kind of fault, in a seeded order: single and repeated kills, pauses, links cut in one
- * or both directions and, as root, full or failing disks. The history must be linearizable, and the replicas must
- * converge after recovery.
+ * Runs real servers under every kind of fault, in a seeded order and without waiting for their recovery: single and
+ * repeated kills, pauses, links cut in one or both directions and, as root, full or failing disks. The history must be
+ * linearizable, and the replicas must converge in the end.
  *
  * `npm run soak` does the same for as long as it is told.
  */
 import { Noise } from '@kvorum/testing';
-import { expect, it } from 'vitest';
+import { it } from 'vitest';
 import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
 import { Bench } from '@kvorum/test-support/servers/bench';
 import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { pause } from '@kvorum/test-support/servers/deadline';
-import { failWrites, fill, smallDisk } from '@kvorum/test-support/servers/disks';
+import { smallDisk } from '@kvorum/test-support/servers/disks';
+import type { Fault } from '@kvorum/test-support/servers/fault-run';
+import { FaultRun } from '@kvorum/test-support/servers/fault-run';
+import * as faults from '@kvorum/test-support/servers/faults';
 import { behindLinks, Links } from '@kvorum/test-support/servers/links';
 import { Load } from '@kvorum/test-support/servers/load';
 import { isPosix } from '@kvorum/test-support/servers/platform';
-import { print } from '@kvorum/test-support/servers/print';
 import { whyNoTrace } from '@kvorum/test-support/servers/system-calls';
 
 /** Every seed has every fault. A multiple of 3 has five servers, and any other seed has three. */
@@ -25,81 +27,7 @@ const QUIET_MS: readonly [min: number, max: number] = [100, 1500];
 const CLIENTS = 8;
 const THINK_MS = 20;
 const DISK_MIB = 256;
-/** More than the files of a log have room for, in values of 256 KiB. */
-const BALLAST_VALUES = 64;
 const HEALED_OPERATIONS = 200;
-
-/** Inflicts itself on one or two servers, and returns how it ends. */
-type Fault = (on: {
-  readonly cluster: Cluster;
-  readonly links: Links;
-  readonly places: readonly number[];
-  readonly noise: Noise;
-}) => (() => void) | Promise<() => void>;
-
-const faults: Readonly<Record<string, Fault>> = {
-  killed: ({ cluster, places: [place = 0] }) => {
-    cluster.server(place).signal('SIGKILL');
-    return () => undefined;
-  },
-  'all killed': ({ cluster }) => {
-    for (const server of cluster.servers) server.signal('SIGKILL');
-    return () => undefined;
-  },
-  'killed while it starts, again and again': async ({ cluster, noise, places: [place = 0] }) => {
-    for (let starts = 0; starts < 4; starts += 1) {
-      await cluster.server(place).end('SIGKILL');
-      cluster.start(place);
-      await pause(noise.below(1000));
-    }
-    return () => undefined;
-  },
-  'stands still': ({ cluster, places: [place = 0] }) => {
-    const server = cluster.server(place);
-    server.signal('SIGSTOP');
-    return () => server.signal('SIGCONT');
-  },
-  'cut off': ({ links, places: [place = 0] }) => {
-    links.isolate(place);
-    return () => links.heal();
-  },
-  'link cut': ({ links, places: [a = 0, b = 1] }) => {
-    links.cut(a, b);
-    return () => links.heal();
-  },
-  'link cut one way': ({ links, places: [a = 0, b = 1] }) => {
-    links.cutOneWay(a, b);
-    return () => links.heal();
-  },
-  'heard by nobody': ({ cluster, links, places: [place = 0] }) => {
-    for (const other of cluster.servers.keys()) if (other !== place) links.cutOneWay(place, other);
-    return () => links.heal();
-  },
-};
-
-const failingDisk: Fault = async ({ cluster, places: [place = 0] }) => {
-  await cluster.healthy();
-  const server = cluster.server(place);
-  expect(await failWrites(server), server.output).toEqual({ code: 1, signal: null });
-  expect(server.output).toMatch(/a write to \S+ failed: EIO/);
-  expect(server.output).not.toMatch(/^ +at |undefined/m);
-  return () => undefined;
-};
-
-/** Of the first server. */
-function fullDisk(disk: string): Fault {
-  return async ({ cluster }) => {
-    await cluster.healthy();
-    const makeRoom = fill(disk);
-    const client = cluster.client();
-    for (let n = 0; n < BALLAST_VALUES && !(await cluster.server(0).status()).diskStalled; n += 1)
-      await client.put('ballast', 'v'.repeat(256 * 1024));
-    return () => {
-      expect(cluster.server(0).alive, cluster.server(0).output).toBe(true);
-      makeRoom();
-    };
-  };
-}
 
 it.runIf(isPosix).concurrent.each(SEEDS)(
   'stays linearizable under mixed faults (seed %i)',
@@ -127,40 +55,48 @@ async function endureFaults(seed: number): Promise<void> {
 async function endure(seed: number, bench: Bench): Promise<void> {
   const noise = new Noise(seed);
   const between = ([min, max]: readonly [number, number]): number => min + noise.below(max - min);
-  const partitions = seed % 3 === 1 ? 'default' : 4;
-  const cluster = await Cluster.plan(bench, seed % 3 === 0 ? 5 : 3, { partitions, flags: behindLinks });
+  const size = seed % 3 === 0 ? 5 : 3;
+  const cluster = await Cluster.plan(bench, size, { partitions: seed % 3 === 1 ? 'default' : 4, flags: behindLinks });
   const links = await Links.between(cluster);
-  const disk = smallDisk(bench, `node-${cluster.address(0).port}`, DISK_MIB);
-  const possible: Record<string, Fault> = { ...faults };
-  if (disk !== undefined) possible['full disk'] = fullDisk(disk);
-  if (disk !== undefined && whyNoTrace() === undefined) possible['failing disk'] = failingDisk;
+  /** Each gets the places of all nodes, starting with a random one. */
+  const remaining: ((...places: number[]) => Fault)[] = [
+    (place) => faults.killed(cluster, place),
+    () => faults.allKilled(cluster),
+    (place) => faults.killedInHaste(cluster, [place, place, place, place], () => noise.below(1000)),
+    (...places) => faults.killedInHaste(cluster, places.slice(0, 3), () => noise.below(2000)),
+    (place) => faults.paused(cluster, place),
+    (place) => faults.cutOff(links, place),
+    (a, b) => faults.linkCut(links, a, b),
+    (a, b) => faults.unheard(links, a, [b]),
+    (place, ...others) => faults.unheard(links, place, others),
+  ];
+  if (smallDisk(bench, `node-${cluster.address(0).port}`, DISK_MIB) !== undefined) {
+    remaining.push(() => faults.fullDisk(cluster, 0));
+    if (whyNoTrace() === undefined) remaining.push((place) => faults.failingDisk(cluster, place));
+  }
   cluster.startAll();
   await cluster.healthy();
-  const load = new Load(
-    bench,
-    Array.from({ length: CLIENTS }, () => cluster.client()),
-    { pauseMs: THINK_MS },
-  );
-  await load.progress(HEALED_OPERATIONS);
-  const names = Object.keys(possible);
-  const done: string[] = [];
-  while (names.length > 0) {
-    const [name = ''] = names.splice(noise.below(names.length), 1);
-    const first = noise.below(cluster.servers.length);
-    const places = [...cluster.servers.keys()].map((place) => (place + first) % cluster.servers.length);
-    done.push(`${name} ${places[0]}`);
-    const end = await (possible[name] as Fault)({ cluster, links, places, noise });
-    await pause(between(FAULT_MS));
-    end();
-    for (const [place, server] of cluster.servers.entries()) if (!server.alive) cluster.start(place);
+  const clients = Array.from({ length: CLIENTS }, () => cluster.client());
+  const load = new Load(bench, clients, { pauseMs: THINK_MS });
+  const run = new FaultRun({ cluster }, [
+    {
+      progress: () => load.progress(HEALED_OPERATIONS),
+      async check() {
+        await load.stop();
+        load.expectLinearizable(`seed ${seed}`);
+      },
+    },
+  ]);
+
+  await run.progress();
+  while (remaining.length > 0) {
+    const [faultAt] = remaining.splice(noise.below(remaining.length), 1);
+    const first = noise.below(size);
+    const places = cluster.nodes.map((_, place) => (place + first) % size);
+    await run.inflict(faultAt(...places), () => pause(between(FAULT_MS)));
     await pause(between(QUIET_MS));
   }
-  await cluster.healthy();
-  await load.progress(HEALED_OPERATIONS);
-  await load.stop();
-  load.expectLinearizable(`seed ${seed}: ${done.join(', ')}`);
+  await run.recover();
+  await run.check();
   await cluster.caughtUp();
-  print(
-    `seed ${seed}, ${cluster.servers.length} servers: ${load.calls.length} operations under ${done.length} faults: ${done.join(', ')}`,
-  );
 }

@@ -7,7 +7,7 @@ import type { Bench } from '@kvorum/test-support/servers/bench';
 import type { Cluster } from '@kvorum/test-support/servers/cluster';
 import { until, WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { Workers } from '@kvorum/test-support/servers/workers';
-import type { Workload } from '@kvorum/test-support/servers/workload';
+import type { Workload } from '@kvorum/test-support/servers/fault-run';
 import { BullMq } from '../../process/support/bullmq.ts';
 
 const THINK_MS = 50;
