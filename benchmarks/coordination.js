@@ -84,7 +84,7 @@ const drivers = chosen({ ...comparisons, ...others }).length > 0 ? [await startK
 let printRow;
 if (chosen(comparisons).length > 0) {
   if (!flags.withoutEtcd) drivers.push(...(await startEtcd()));
-  const names = drivers.map(({ name }) => name.replace(', client in Go', ''));
+  const names = drivers.map(({ name }) => name);
   printRow = table(['Measure', ...names, ...names.slice(1).map((name) => `Kvorum ÷ ${name}`)]);
   for (const part of chosen(comparisons)) await part(flags);
   await Driver.stop(drivers.splice(1));
@@ -101,9 +101,8 @@ async function startKvorum(partitions) {
 /** etcd is loaded in two ways, because either can be faster: through all members, and through its leader alone. */
 async function startEtcd() {
   const store = await etcd.start();
-  const inGo = store.clients.filter(({ isGo }) => isGo);
-  if (inGo.length === 0) command.error("error: install Go and etcd's Go sources, or use --without-etcd");
-  return inGo.map((client) => new Driver(store, { client }));
+  if (store === undefined) command.error("error: install Go and etcd's Go sources, or use --without-etcd");
+  return store.clients.toReversed().map((client) => new Driver(store, { client }));
 }
 
 async function watch({ watchers, clients, puts, outstanding }) {

@@ -1,6 +1,6 @@
 /**
- * The headline table: `npm run bench`. Independent clients load Kvorum, etcd and the limit of replication in
- * alternating turns. Every figure is the median of the turns, and a ratio is taken within each turn.
+ * The headline table: `npm run bench`. Independent clients load Kvorum and etcd in alternating turns. Every figure is
+ * the median of the turns, and a ratio is taken within each turn.
  */
 import { spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
@@ -12,7 +12,6 @@ import { median, ratios } from './lib/statistics.js';
 import { showFailures, showSpread, table } from './lib/table.js';
 import * as etcd from './stores/etcd.js';
 import * as kvorum from './stores/kvorum.js';
-import * as limit from './stores/limit.js';
 
 /**
  * The JIT compiler is busy for most of the first ten seconds of load, so the first row warms up this many times as
@@ -20,7 +19,7 @@ import * as limit from './stores/limit.js';
  */
 const FIRST_WARM_UP_FACTOR = 4;
 
-const flags = benchmark('headline', 'Measures Kvorum beside etcd, if that is installed, and the limit of replication.')
+const flags = benchmark('headline', 'Measures Kvorum beside etcd, if that is installed.')
   .option('--rows <list>', `the rows to measure, of 1 to ${loads.length}`, numbers(1, loads.length))
   .option(
     '--partitions <list>',
@@ -42,18 +41,19 @@ const chosen = (flags.rows?.map((row) => loads[row - 1]) ?? loads)
   .map((load) => ({ valueBytes: flags.valueBytes, keys: flags.keys, ms: flags.turnMs, ...load }))
   .sort((a, b) => a.valueBytes - b.valueBytes);
 process.stderr.write('starting and filling the stores\n');
-const drivers = [];
-for (const { name, start = kvorum.start, ...options } of contenders()) {
-  const store = await start({ partitions: flags.partitions?.[0], ...options });
-  // etcd is fastest when its Go client talks to the leader alone.
-  const atLeader = store.clients.filter(({ isAtLeader }) => isAtLeader);
-  for (const client of atLeader.length > 0 ? atLeader : store.clients)
-    drivers.push(new Driver(store, { name, client }));
-  await drivers.at(-1).fill({ keys: flags.keys, valueBytes: flags.valueBytes });
+const [partitions, ...otherPartitions] = flags.partitions ?? [];
+const drivers = [new Driver(await kvorum.start({ partitions }))];
+for (const count of otherPartitions)
+  drivers.push(new Driver(await kvorum.start({ partitions: count }), { name: `${count} partitions` }));
+if (otherPartitions.length === 0) {
+  const store = spawnSync('etcd', ['--version']).error === undefined ? await etcd.start() : undefined;
+  if (store === undefined)
+    process.stderr.write('etcd or its Go client is missing, so the table has no columns for it\n');
+  else drivers.push(new Driver(store));
 }
+for (const driver of drivers) await driver.fill({ keys: flags.keys, valueBytes: flags.valueBytes });
 
-const stores = [...new Set(drivers.map(({ store }) => store))];
-const names = stores.map((store) => drivers.find((driver) => driver.store === store).name);
+const names = drivers.map(({ name }) => name);
 const printRates = table([
   'Load',
   ...names.map((name) => `${name} ops/s`),
@@ -71,31 +71,13 @@ for (const row of rows) {
 if (flags.json !== undefined) await writeFile(flags.json, `${JSON.stringify(rows, null, 1)}\n`);
 await Driver.stop(drivers);
 
-/** The first is this checkout. */
-function contenders() {
-  const others = (flags.partitions ?? [])
-    .slice(1)
-    .map((partitions) => ({ name: `${partitions} partitions`, partitions }));
-  if (others.length === 0) {
-    if (spawnSync('etcd', ['--version']).error === undefined) others.push({ name: 'etcd', start: etcd.start });
-    else process.stderr.write('etcd is not on the PATH, so the table has no columns for it\n');
-    others.push({ name: 'limit', start: limit.start });
-  }
-  return [{ name: 'Kvorum' }, ...others];
-}
-
 async function measure(load) {
   // Kvorum comes last, because V8 discards optimized code after about a minute without load.
   for (const driver of drivers.toReversed()) {
     await driver.store.tidy?.();
     await driver.measure({ ...load, ms: flags.warmUp * 1000 * (load === chosen[0] ? FIRST_WARM_UP_FACTOR : 1) });
   }
-  const byDriver = await compare(drivers, flags.turns, load);
-  // Of a store with several clients, the fastest counts.
-  const results = stores.map(
-    (store) =>
-      byDriver.filter((_, index) => drivers[index].store === store).sort((a, b) => b.perSecond - a.perSecond)[0],
-  );
+  const results = await compare(drivers, flags.turns, load);
   const spreads = results.slice(1).map(({ rateRatios }) => showSpread(rateRatios));
   printRates(load.name, ...results.map(({ perSecond }) => perSecond), ...spreads, ...results.map(({ p99Ms }) => p99Ms));
   return results.map((result) => ({

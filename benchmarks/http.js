@@ -10,7 +10,7 @@ import { benchmark, positiveInteger } from './lib/flags.js';
 import { untilQuiet } from './lib/processes.js';
 import { alternate, medians, ratios } from './lib/statistics.js';
 import { showSpread, table } from './lib/table.js';
-import { start as startEtcd } from './stores/etcd.js';
+import { startMembers as startEtcd } from './stores/etcd.js';
 
 const SCRIPT = path.join(import.meta.dirname, 'http/requests.lua');
 

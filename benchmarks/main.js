@@ -9,7 +9,7 @@ const COUNT_ALLOCATIONS = ['--expose-gc', '--min-semi-space-size=256', '--max-se
 
 /** Each benchmark is the file of its name. */
 const benchmarks = {
-  headline: 'independent clients, beside etcd and the limit of replication (default)',
+  headline: 'independent clients, beside etcd (default)',
   compare: 'CPU time per operation against other checkouts, in lockstep',
   everyday: 'CPU time, latency, requests and fsyncs at light load, beside etcd and Redis',
   throughput: 'rate, latency and CPU time for any combination of loads',

@@ -1,6 +1,6 @@
 /**
- * What a cluster on this machine can do, also beside other stores. Every flag that takes a list is a dimension, and
- * each combination is a row. The stores take alternating turns, and a figure is the median of the turns.
+ * What a cluster on this machine can do. Every flag that takes a list is a dimension, and each combination is a row. A
+ * figure is the median of the turns.
  */
 import { writeFile } from 'node:fs/promises';
 import { Option } from 'commander';
@@ -9,12 +9,13 @@ import { writeChart } from './lib/chart.js';
 import { compare, Driver } from './lib/driver.js';
 import { benchmark, names, numbers, outputFile, positiveInteger } from './lib/flags.js';
 import { MIB } from './lib/processes.js';
-import { median, quantile, ratios } from './lib/statistics.js';
+import { quantile } from './lib/statistics.js';
 import { show, showFailures, showSpread, table } from './lib/table.js';
+import { start } from './stores/kvorum.js';
 import { traceRequests } from './throughput/trace-requests.js';
 
 const OPERATIONS = ['put', 'get', 'mixed', 'cas', 'scan'];
-const LOAD_FLAGS = ['operations', 'outstanding', 'rates', 'zipf', 'clients', 'connected', 'nodes', 'against'];
+const LOAD_FLAGS = ['operations', 'outstanding', 'rates', 'zipf', 'clients', 'connected', 'nodes'];
 
 const flags = benchmark('throughput', 'Measures throughput, latency and cost of a cluster on this machine.')
   .option('--operations <names>', OPERATIONS.join(', '), names(OPERATIONS), ['put', 'get'])
@@ -31,7 +32,6 @@ const flags = benchmark('throughput', 'Measures throughput, latency and cost of 
   .option('--connected <list>', 'clients in each process, with connections of their own', numbers(1, 10_000), [1])
   .option('--nodes <list>', 'servers', numbers(1, NODES_MAX), [3])
   .option('--partitions <list>', "groups of keys, instead of the servers' default", numbers(1, PARTITIONS_MAX))
-  .option('--against <stores>', 'etcd, redis: they get the same put, get and mixed', names(['etcd', 'redis']), [])
   .option('--turns <n>', 'of each row', positiveInteger, 5)
   .option('--turn-ms <ms>', 'how long each is', positiveInteger, 2000)
   .option('--warm-up <seconds>', 'of load that does not count', positiveInteger, 10)
@@ -41,12 +41,10 @@ const flags = benchmark('throughput', 'Measures throughput, latency and cost of 
   .addHelpText(
     'after',
     `
-Lists are written like 1,16,100. A mixed load has nine gets per put, and a scan reads 100 keys. --against needs the program etcd or
-redis-server. etcd syncs on a quorum, as Kvorum does; Redis has one replica and syncs on one disk (appendfsync always, WAIT 1).
+Lists are written like 1,16,100. A mixed load has nine gets per put, and a scan reads 100 keys.
 
 Columns, each the median of the turns:
   ops/s               operations that succeeded; in brackets the quartiles of the turns
-  Ratios              Kvorum's figures divided by this store's, turn by turn; µs: those of the servers
   p50, p99 ms         latency; with --rates from when the operation was due
   Client, servers µs  CPU time per operation: of the load processes, and of all servers together
   Main threads        the part of it that the servers' main threads took
@@ -78,13 +76,10 @@ if (flags.traceRequests) {
   process.exit();
 }
 
-const printRow = table(
-  [
-    ...['Load', 'Store', 'ops/s (quartiles)', 'Ratios: rate, p50, p99, µs', 'p50, p99 ms', 'Client, servers µs'],
-    ...['Main threads', 'Wire, disk bytes', 'Syncs/s', 'Ops per sync', 'MiB', 'GC %', 'Failed'],
-  ],
-  2,
-);
+const printRow = table([
+  ...['Load', 'ops/s (quartiles)', 'p50, p99 ms', 'Client, servers µs'],
+  ...['Main threads', 'Wire, disk bytes', 'Syncs/s', 'Ops per sync', 'MiB', 'GC %', 'Failed'],
+]);
 const rows = [];
 for (const shape of combinations(dimensions.slice(0, 3))) await measureShape(shape);
 if (flags.json !== undefined) await writeFile(flags.json, `${JSON.stringify(rows, null, 1)}\n`);
@@ -92,60 +87,41 @@ if (flags.chart !== undefined) writeChart(flags.chart, chartOfRates());
 
 /** All loads on servers of this shape. */
 async function measureShape({ nodes, partitions, clients: count }) {
-  const drivers = [];
-  for (const name of ['kvorum', ...flags.against]) {
-    const { start } = await import(`./stores/${name}.js`);
-    const store = await start({ nodes, partitions, connected: count * Math.max(...flags.connected) });
-    drivers.push(...store.clients.map((client) => new Driver(store, { client, count })));
-  }
-  const onePerStore = drivers.filter(({ store, client }) => client === store.clients[0]);
-  // Only Kvorum has cas and scan, and the load process in Go has no open loop for these operations.
-  const driversOf = ({ operation, rate }) =>
-    ['cas', 'scan'].includes(operation) ? [drivers[0]] : drivers.filter(({ client }) => !(rate && client.isGo));
+  const store = await start({ nodes, partitions, connected: count * Math.max(...flags.connected) });
+  const driver = new Driver(store, { count });
   const common = { nodes, partitions, clients: count, zipf: flags.zipf === true, ms: flags.turnMs };
   const loads = [...combinations([...dimensions.slice(3), { name: 'operation', values: flags.operations }], common)];
   const warmUp = { rate: undefined, outstanding: 1000, ms: Math.ceil((flags.warmUp * 1000) / flags.operations.length) };
-  for (const operation of flags.operations)
-    for (const driver of driversOf({ operation })) await driver.run({ ...loads[0], ...warmUp, operation });
+  for (const operation of flags.operations) await driver.run({ ...loads[0], ...warmUp, operation });
   for (const [index, load] of loads.entries()) {
     const { keys, valueBytes } = load;
     const isFilled = keys === loads[index - 1]?.keys && valueBytes === loads[index - 1].valueBytes;
-    for (const driver of onePerStore) {
-      if (!isFilled) await driver.fill({ keys, valueBytes });
-      await driver.store.tidy?.();
-    }
-    await measureLoad(driversOf(load), load);
+    if (!isFilled) await driver.fill({ keys, valueBytes });
+    await measureLoad(driver, load);
   }
-  await Driver.stop(drivers);
+  await Driver.stop([driver]);
 }
 
-async function measureLoad(drivers, load) {
+async function measureLoad(driver, load) {
   // The first turn of a new load is slow, and does not count.
-  await compare(drivers, 1, load);
-  const results = await compare(drivers, flags.turns, load);
-  for (const [index, { turns, ...figures }] of results.entries()) {
-    const rates = turns.map(({ perSecond }) => perSecond);
-    const ratioOf = (figure) => [figure, median(ratios(results[0].turns, turns, figure))];
-    const ratiosByFigure = Object.fromEntries(['perSecond', 'medianMs', 'p99Ms', 'serversUs'].map(ratioOf));
-    const quartiles = [0.25, 0.75].map((share) => quantile(rates, share));
-    const row = { ...load, ...figures, quartiles, ratios: ratiosByFigure };
-    rows.push(row);
-    printRow(
-      describe(row, new Set([...varied, dimensions.at(-1)])),
-      row.store,
-      showSpread(rates),
-      index === 0 ? '' : Object.values(row.ratios),
-      [row.medianMs, row.p99Ms],
-      [row.clientUs, row.serversUs],
-      row.mainThreadsUs,
-      [row.wireBytes, row.diskBytes],
-      row.syncsPerSecond,
-      row.perSync,
-      row.memoryBytes / MIB,
-      100 * row.garbageShare,
-      showFailures(row.failures),
-    );
-  }
+  await compare([driver], 1, load);
+  const [{ turns, ...figures }] = await compare([driver], flags.turns, load);
+  const rates = turns.map(({ perSecond }) => perSecond);
+  const row = { ...load, ...figures, quartiles: [0.25, 0.75].map((share) => quantile(rates, share)) };
+  rows.push(row);
+  printRow(
+    describe(row, new Set([...varied, dimensions.at(-1)])),
+    showSpread(rates),
+    [row.medianMs, row.p99Ms],
+    [row.clientUs, row.serversUs],
+    row.mainThreadsUs,
+    [row.wireBytes, row.diskBytes],
+    row.syncsPerSecond,
+    row.perSync,
+    row.memoryBytes / MIB,
+    100 * row.garbageShare,
+    showFailures(row.failures),
+  );
 }
 
 function* combinations([first, ...others], chosen = {}) {

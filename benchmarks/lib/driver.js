@@ -6,16 +6,10 @@
  * background work. A client has a `name` and the `command` of its load process, which reads a load as a line of JSON
  * and answers with a line of JSON.
  */
-import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { failuresOf, summarize } from './load.js';
 import { loopbackBytes, meter, startProcess, stopProcesses, untilQuiet, watchMemory } from './processes.js';
 import { alternate, medians, ratios, sum } from './statistics.js';
-
-/** The command of a load process that passes `target` to the `connect` of a module in stores/. */
-export function nodeLoad(module, target) {
-  return [process.execPath, path.join(import.meta.dirname, 'load-process.js'), module, JSON.stringify(target)];
-}
 
 export class Driver {
   #processes;

@@ -1,9 +1,10 @@
 /**
- * The load process in Node.js: `node load-process.js MODULE TARGET`; see driver.js. Clients are kept between loads.
- * stores/etcd-load.go offers the same loads through etcd's own client.
+ * The load process in Node.js: `node load-process.js TARGET`; see driver.js. Clients are kept between loads.
+ * stores/etcd-load.go offers the compared loads through etcd's own client.
  */
 import { randomFillSync } from 'node:crypto';
 import { createInterface } from 'node:readline';
+import { connect, loads } from '../stores/kvorum.js';
 import { closedLoop, during, fill, keyOf, openLoop, randomKey } from './load.js';
 
 /** Of the operations of a mixed load. */
@@ -12,16 +13,13 @@ const SCAN_KEYS = 100;
 const CONNECTED_AT_ONCE = 50;
 const INTRODUCING_PUTS = 50;
 
-const [module, target] = process.argv.slice(2);
-/** `loads` are those that only this store offers. */
-const { connect, loads = {} } = await import(`../stores/${module}.js`);
+const target = JSON.parse(process.argv[2]);
 const clients = [];
 
 const operations = {
   put: (client, key, value) => client.put(key, value),
   get: (client, key) => client.get(key),
   mixed: (client, key, value) => (Math.random() < READ_SHARE ? client.get(key) : client.put(key, value)),
-  add: (client, key) => client.add(`${key}/count`, 1),
   cas: (client, key, value) => client.cas(key, { expected: value }, value),
   transaction: (client, key, value) => client.atomic().put(`{${key}}/a`, value).put(`{${key}}/b`, value).commit(),
   spanning: (client, key, value, nextKey) =>
@@ -76,7 +74,7 @@ async function resizeClients(count) {
   for (const client of clients.splice(count)) await client.close();
   while (clients.length < count) {
     const length = Math.min(CONNECTED_AT_ONCE, count - clients.length);
-    clients.push(...(await Promise.all(Array.from({ length }, () => connect(JSON.parse(target))))));
+    clients.push(...(await Promise.all(Array.from({ length }, () => connect(target)))));
     if (count > 1) await Promise.all(clients.slice(-length).map(introduce));
   }
 }

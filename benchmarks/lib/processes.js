@@ -53,11 +53,11 @@ export async function stopProcesses(children, signal = 'SIGKILL') {
 }
 
 /** Starts the servers of another store. `argsOf(index, directory)` returns the arguments of one. */
-export function startServers(count, program, argsOf, options) {
+export function startServers(count, program, argsOf) {
   const own = Array.from({ length: count }, temporaryDirectory);
-  const processes = own.map((directory, index) => startProcess(program, argsOf(index, directory), options));
+  const processes = own.map((directory, index) => startProcess(program, argsOf(index, directory)));
   const stop = () => stopProcesses(processes).then(() => own.forEach(removeDirectory));
-  return { processes, pids: processes.map(({ pid }) => pid), stop };
+  return { pids: processes.map(({ pid }) => pid), stop };
 }
 
 export async function freePorts(count) {

@@ -1,4 +1,4 @@
-// The load process for etcd's own client: `etcd-load URL,URL`. It offers the loads of lib/load-process.js and stores/kvorum.js, and
+// The load process for etcd's own client: `etcd-load URL,URL`. It offers the compared loads of lib/load-process.js and stores/kvorum.js, and
 // speaks the protocol of lib/driver.js. Clients are kept between loads; watches and the sessions of mutexes are opened before the clock starts.
 package main
 
@@ -8,7 +8,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"math"
 	"math/rand"
 	"os"
 	"strings"
@@ -21,15 +20,11 @@ import (
 	"go.etcd.io/etcd/clientv3/concurrency"
 )
 
-// Of the operations of a mixed load.
-const readShare = 0.9
-
 const fillOutstanding = 1000
 
 type load struct {
 	Operation                                                          string
 	Connected, Outstanding, Rate, Ms, Keys, ValueBytes, Watchers, Puts int
-	Zipf                                                               bool
 }
 
 type result struct {
@@ -100,7 +95,7 @@ func closedLoop(asked load) result {
 				must(client.Txn(background).Then(clientv3.OpPut(key+"/a", value), clientv3.OpPut(asked.key(random)+"/b", value)).Commit())
 			case asked.Operation == "transfer":
 				transfer(client, key, asked.keyOtherThan(key, random), value)
-			case asked.Operation == "put", asked.Operation == "mixed" && random.Float64() >= readShare:
+			case asked.Operation == "put":
 				must(client.Put(background, key, value))
 			default:
 				must(client.Get(background, key))
@@ -211,9 +206,6 @@ func (asked load) value() string {
 }
 
 func (asked load) key(random *rand.Rand) string {
-	if asked.Zipf {
-		return fmt.Sprint("key-", int(math.Pow(float64(asked.Keys), random.Float64()))-1)
-	}
 	return fmt.Sprint("key-", random.Intn(asked.Keys))
 }
 

@@ -6,9 +6,9 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { defaultLimits, defaultTimings } from '@kvorum/common';
 import { Cluster, THIS_CHECKOUT } from '../lib/cluster.js';
-import { nodeLoad } from '../lib/driver.js';
 import { during, inParallel, millisecondsOf, openLoop } from '../lib/load.js';
 
+const LOAD_PROCESS = path.join(import.meta.dirname, '../lib/load-process.js');
 const WATCHED = 'watched/';
 
 /** Takes the options of a cluster, the number of clients that will be `connected`, and their `timeoutMs`. */
@@ -30,7 +30,7 @@ export async function start({ connected = 1, timeoutMs, checkout, ...options } =
 }
 
 export function clientOf(access, checkout = THIS_CHECKOUT) {
-  return { name: 'Kvorum', command: nodeLoad('kvorum', { access, checkout }) };
+  return { name: 'Kvorum', command: [process.execPath, LOAD_PROCESS, JSON.stringify({ access, checkout })] };
 }
 
 export async function connect({ access, checkout }) {
