@@ -12,10 +12,8 @@ import { MIB } from './lib/processes.js';
 import { quantile } from './lib/statistics.js';
 import { show, showFailures, showSpread, table } from './lib/table.js';
 import { start } from './stores/kvorum.js';
-import { traceRequests } from './throughput/trace-requests.js';
 
 const OPERATIONS = ['put', 'get', 'mixed', 'cas', 'scan'];
-const LOAD_FLAGS = ['operations', 'outstanding', 'rates', 'zipf', 'clients', 'connected', 'nodes'];
 
 const flags = benchmark('throughput', 'Measures throughput, latency and cost of a cluster on this machine.')
   .option('--operations <names>', OPERATIONS.join(', '), names(OPERATIONS), ['put', 'get'])
@@ -35,7 +33,6 @@ const flags = benchmark('throughput', 'Measures throughput, latency and cost of 
   .option('--turns <n>', 'of each row', positiveInteger, 5)
   .option('--turn-ms <ms>', 'how long each is', positiveInteger, 2000)
   .option('--warm-up <seconds>', 'of load that does not count', positiveInteger, 10)
-  .addOption(new Option('--trace-requests', 'instead: the hops of a put').conflicts([...LOAD_FLAGS, 'json', 'chart']))
   .option('--json <file>', 'write all figures', outputFile)
   .option('--chart <file>', 'write a picture of the operations a second over the longest list, as SVG', outputFile)
   .addHelpText(
@@ -69,12 +66,6 @@ const dimensions = [
   flags.rates ? ['rate', flags.rates, 'started/s'] : ['outstanding', flags.outstanding, 'in flight'],
 ].map(([name, values, unit]) => ({ name, values, unit }));
 const varied = dimensions.filter(({ values }) => values.length > 1);
-
-if (flags.traceRequests) {
-  const [partitions, valueBytes, keys] = [flags.partitions?.[0], flags.valueBytes[0], flags.keys[0]];
-  await traceRequests({ partitions, valueBytes, keys, warmUpMs: flags.warmUp * 1000, ms: flags.turns * flags.turnMs });
-  process.exit();
-}
 
 const printRow = table([
   ...['Load', 'ops/s (quartiles)', 'p50, p99 ms', 'Client, servers µs'],

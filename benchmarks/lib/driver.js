@@ -14,12 +14,11 @@ import { alternate, medians, ratios, sum } from './statistics.js';
 export class Driver {
   #processes;
 
-  /** Starts `count` load processes of one client, with further variables in their `environment`. */
-  constructor(store, { client = store.clients[0], name = client.name, count = 1, environment } = {}) {
+  /** Starts `count` load processes of one client. */
+  constructor(store, { client = store.clients[0], name = client.name, count = 1 } = {}) {
     this.store = store;
-    this.client = client;
     this.name = name;
-    this.#processes = Array.from({ length: count }, () => startLoadProcess(client.command, environment));
+    this.#processes = Array.from({ length: count }, () => startLoadProcess(client.command));
   }
 
   /** Writes every key once, also for the other drivers of the store. */
@@ -67,10 +66,10 @@ export class Driver {
   }
 
   /** Stops the drivers, and then their stores. */
-  static async stop(drivers, signal) {
+  static async stop(drivers) {
     const children = drivers.flatMap((driver) => driver.#processes.map(({ child }) => child));
-    await stopProcesses(children, signal);
-    for (const store of new Set(drivers.map(({ store }) => store))) await store.stop(signal);
+    await stopProcesses(children);
+    for (const store of new Set(drivers.map(({ store }) => store))) await store.stop();
   }
 }
 
@@ -89,9 +88,8 @@ export async function compare(drivers, turnCount, load) {
   }));
 }
 
-function startLoadProcess([program, ...args], environment) {
-  const options = { stdio: ['pipe', 'pipe', 'inherit'], env: { ...process.env, ...environment } };
-  const child = startProcess(program, args, options);
+function startLoadProcess([program, ...args]) {
+  const child = startProcess(program, args, { stdio: ['pipe', 'pipe', 'inherit'] });
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const run = async (load) => {
     child.stdin.write(`${JSON.stringify(load)}\n`);

@@ -25,7 +25,7 @@ export async function start({ connected = 1, timeoutMs, checkout, ...options } =
       const metric = await cluster.metrics();
       return { syncs: metric('log_sync_duration_seconds_count'), collectedMs: metric('gc_seconds_total') * 1000 };
     },
-    stop: (signal) => cluster.stop(signal),
+    stop: () => cluster.stop(),
   };
 }
 
