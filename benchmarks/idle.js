@@ -1,20 +1,16 @@
 /** What an idle node sends in a simulated cluster of 3 to 100, with a partition for each node. */
 import { defaultTimings } from '@kvorum/common';
 import { World } from '../simulations/dist/world/world.js';
-import { writeChart } from './lib/chart.js';
-import { benchmark, outputFile } from './lib/flags.js';
+import { benchmark } from './lib/flags.js';
 import { table } from './lib/table.js';
 
 const ROUNDS = 30;
 const FORMED_MS = 3000;
 
-const flags = benchmark('idle', 'Counts the frames of an idle node in simulated clusters of 3 to 100.')
-  .option('--chart <file>', 'write a picture, as SVG', outputFile)
-  .parse()
-  .opts();
+benchmark('idle', 'Counts the frames of an idle node in simulated clusters of 3 to 100.').parse();
 
 const row = table(['Nodes', 'Frames per node and heartbeat round', 'Their bytes'], 0);
-const points = [3, 6, 12, 25, 50, 100].map((nodes) => {
+for (const nodes of [3, 6, 12, 25, 50, 100]) {
   const world = new World({ seed: 1, nodes, partitions: nodes, replication: 3 });
   world.startAll();
   world.runFor(FORMED_MS);
@@ -25,7 +21,4 @@ const points = [3, 6, 12, 25, 50, 100].map((nodes) => {
   });
   world.runFor(ROUNDS * defaultTimings.heartbeatRoundMs);
   row(nodes, frames / ROUNDS / nodes, Math.round(bytes / ROUNDS / nodes));
-  return [nodes, frames / ROUNDS / nodes];
-});
-const panels = { 'Frames per round': { 'an idle node': points } };
-if (flags.chart !== undefined) writeChart(flags.chart, { panels, axis: 'nodes' });
+}

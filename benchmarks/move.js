@@ -10,12 +10,11 @@ import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { writeChart } from './lib/chart.js';
 import { Cluster, programOf } from './lib/cluster.js';
-import { benchmark, numbers, outputFile, positiveInteger } from './lib/flags.js';
+import { benchmark, numbers, positiveInteger } from './lib/flags.js';
 import { closedLoop, during, inParallel, keyOf, openLoop, Pauses, randomKey, summarize } from './lib/load.js';
 import { usageOf } from './lib/processes.js';
-import { chartOf, printControl, printTables } from './move/report.js';
+import { printControl, printTables } from './move/report.js';
 
 const SPARE = 3;
 const SAMPLE_MS = 250;
@@ -29,7 +28,6 @@ const flags = benchmark('move', 'Adds a fourth node to a loaded cluster of three
   .option('--load-percent <n>', 'steady load, as a share of the capacity', positiveInteger, 50)
   .option('--seconds <n>', 'of the capacity measurement, and before and after the change', positiveInteger, 15)
   .option('--control', 'repeat each run without the change, to show what the load alone causes')
-  .option('--chart <file>', 'write the last run over time, as SVG', outputFile)
   .parse()
   .opts();
 
@@ -38,7 +36,6 @@ for (const megabytes of flags.megabytes) {
   const keys = Math.ceil((megabytes * 1e6) / flags.valueBytes);
   const run = await measure(keys, addSpare);
   printTables(run);
-  if (flags.chart !== undefined) writeChart(flags.chart, chartOf(run));
   if (flags.control) printControl(run, await measure(keys, () => delay(run.toMs - run.fromMs), run.rate));
 }
 

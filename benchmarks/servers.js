@@ -37,8 +37,7 @@ const rows = (await alternate(sides, flags.repetitions, measure)).flat();
 if (flags.json !== undefined) await writeFile(flags.json, `${JSON.stringify(rows, null, 1)}\n`);
 const lines = {};
 for (const { protocol, servers, meanUs } of rows) (lines[protocol] ??= []).push([servers, meanUs]);
-const panels = { 'Mean write latency, µs': lines };
-if (flags.chart !== undefined) writeChart(flags.chart, { panels, axis: 'servers' });
+if (flags.chart !== undefined) writeChart(flags.chart, { title: 'Mean write latency, µs', lines, axis: 'servers' });
 
 async function measure(side, turn) {
   const result = flags.simulated ? simulate(side, turn + 1) : await onServers(side);

@@ -5,7 +5,6 @@
 import { writeFile } from 'node:fs/promises';
 import { Option } from 'commander';
 import { NODES_MAX, PARTITIONS_MAX } from '@kvorum/common';
-import { writeChart } from './lib/chart.js';
 import { compare, Driver } from './lib/driver.js';
 import { benchmark, names, numbers, outputFile, positiveInteger } from './lib/flags.js';
 import { MIB } from './lib/processes.js';
@@ -34,7 +33,6 @@ const flags = benchmark('throughput', 'Measures throughput, latency and cost of 
   .option('--turn-ms <ms>', 'how long each is', positiveInteger, 2000)
   .option('--warm-up <seconds>', 'of load that does not count', positiveInteger, 10)
   .option('--json <file>', 'write all figures', outputFile)
-  .option('--chart <file>', 'write a picture of the operations a second over the longest list, as SVG', outputFile)
   .addHelpText(
     'after',
     `
@@ -65,7 +63,7 @@ const dimensions = [
   ['connected', flags.connected, 'connected clients'],
   flags.rates ? ['rate', flags.rates, 'started/s'] : ['outstanding', flags.outstanding, 'in flight'],
 ].map(([name, values, unit]) => ({ name, values, unit }));
-const varied = dimensions.filter(({ values }) => values.length > 1);
+const shown = dimensions.filter((each) => each.values.length > 1 || each === dimensions.at(-1));
 
 const printRow = table([
   ...['Load', 'ops/s (quartiles)', 'p50, p99 ms', 'Client, servers µs'],
@@ -74,7 +72,6 @@ const printRow = table([
 const rows = [];
 for (const shape of combinations(dimensions.slice(0, 3))) await measureShape(shape);
 if (flags.json !== undefined) await writeFile(flags.json, `${JSON.stringify(rows, null, 1)}\n`);
-if (flags.chart !== undefined) writeChart(flags.chart, chartOfRates());
 
 /** All loads on servers of this shape. */
 async function measureShape({ nodes, partitions, clients: count }) {
@@ -101,7 +98,7 @@ async function measureLoad(driver, load) {
   const row = { ...load, ...figures, quartiles: [0.25, 0.75].map((share) => quantile(rates, share)) };
   rows.push(row);
   printRow(
-    describe(row, new Set([...varied, dimensions.at(-1)])),
+    describe(row),
     showSpread(rates),
     [row.medianMs, row.p99Ms],
     [row.clientUs, row.serversUs],
@@ -120,16 +117,6 @@ function* combinations([first, ...others], chosen = {}) {
   else for (const value of first.values) yield* combinations(others, { ...chosen, [first.name]: value });
 }
 
-function describe(row, named) {
-  return show([row.operation, ...[...named].map(({ name, unit }) => `${show(row[name])} ${unit}`)]);
-}
-
-/** The axis is the dimension with the most values. Each store and combination of the other dimensions has a line. */
-function chartOfRates() {
-  const [axis] = dimensions.toSorted((a, b) => b.values.length - a.values.length);
-  const others = varied.filter((dimension) => dimension !== axis);
-  const lines = {};
-  for (const row of rows)
-    (lines[`${row.store}, ${describe(row, others)}`] ??= []).push([row[axis.name], row.perSecond]);
-  return { panels: { 'ops/s': lines }, axis: axis.unit };
+function describe(row) {
+  return show([row.operation, ...shown.map(({ name, unit }) => `${show(row[name])} ${unit}`)]);
 }

@@ -1,4 +1,4 @@
-/** Line charts, as SVG. */
+/** A line chart, as SVG. */
 import { writeFileSync } from 'node:fs';
 import { mean } from './statistics.js';
 import { show } from './table.js';
@@ -12,25 +12,17 @@ const [LETTER_WIDTH, LINE_HEIGHT] = [7.2, 20];
 const TICKS_MAX = 6;
 
 /**
- * Draws panels above each other, over one x axis. `panels` maps a title to lines, and lines map a name to points
- * `[x, y]`.
- *
- * With `shaded`, an interval `[from, to]`, the axis is a linear time scale. Otherwise the values of x are evenly
- * spaced, each point is a dot, and a line goes through the means of the points that share an x.
+ * `lines` maps a name to points `[x, y]`. The values of x are evenly spaced, each point is a dot, and a line goes
+ * through the means of the points that share an x.
  */
-export function writeChart(file, { panels, axis, shaded }) {
-  const lines = Object.values(panels).flatMap(Object.entries);
-  const xs = [...new Set(lines.flatMap(([, points]) => points.map(([x]) => x)))].sort((a, b) => a - b);
-  const shareOf = (x) => (shaded ? x / xs.at(-1) : (xs.indexOf(x) + 0.2) / (xs.length - 0.6));
-  const left = (x) => Math.round(LEFT + (RIGHT - LEFT) * shareOf(x));
-  const plotHeight = Math.max(shaded ? 120 : 330, LINE_HEIGHT * lines.length);
-  let bottom = 0;
-  const drawn = Object.entries(panels).flatMap(([title, panel]) => {
-    bottom += TITLE_HEIGHT + plotHeight;
-    return drawPanel(title, panel, { left, top: bottom - plotHeight, bottom, shaded });
-  });
-  const labels = (shaded ? ticks(xs.at(-1)) : xs).map((x) => text(left(x), bottom + 20, show(x), 'middle'));
-  const width = RIGHT + 30 + LETTER_WIDTH * Math.max(...lines.map(([name]) => name.length));
+export function writeChart(file, { title, lines, axis }) {
+  const names = Object.keys(lines);
+  const xs = [...new Set(Object.values(lines).flatMap((points) => points.map(([x]) => x)))].sort((a, b) => a - b);
+  const left = (x) => Math.round(LEFT + (RIGHT - LEFT) * ((xs.indexOf(x) + 0.2) / (xs.length - 0.6)));
+  const bottom = TITLE_HEIGHT + Math.max(330, LINE_HEIGHT * names.length);
+  const drawn = drawPlot(title, lines, { left, top: TITLE_HEIGHT, bottom });
+  const labels = xs.map((x) => text(left(x), bottom + 20, show(x), 'middle'));
+  const width = RIGHT + 30 + LETTER_WIDTH * Math.max(...names.map((name) => name.length));
   const height = bottom + AXIS_HEIGHT;
   const svg = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" font-family="system-ui, sans-serif" font-size="13">
 <rect width="${width}" height="${height}" fill="#fff"/>
@@ -41,12 +33,9 @@ ${text((LEFT + RIGHT) / 2, height - 10, axis, 'middle')}
   writeFileSync(file, svg);
 }
 
-function drawPanel(title, lines, { left, top, bottom, shaded }) {
+function drawPlot(title, lines, { left, top, bottom }) {
   const most = Math.max(1, ...Object.values(lines).flatMap((points) => points.map(([, y]) => y))) * 1.08;
   const down = (y) => Math.round(bottom - ((bottom - top) * y) / most);
-  const shade = shaded
-    ? `<path d="M${left(shaded[0])} ${top}H${left(shaded[1])}V${bottom}H${left(shaded[0])}" fill="#f1f3f5"/>`
-    : '';
   const grid = ticks(most).map(
     (y) => `<path d="M${LEFT} ${down(y)}H${RIGHT}" stroke="#dde2e7"/>${text(LEFT - 8, down(y) + 4, show(y), 'end')}`,
   );
@@ -54,13 +43,11 @@ function drawPanel(title, lines, { left, top, bottom, shaded }) {
     const color = COLORS[index % COLORS.length];
     const meanAt = (at) => mean(points.filter(([x]) => x === at).map(([, y]) => y));
     const path = [...new Set(points.map(([x]) => x))].sort((a, b) => a - b).map((x) => `${left(x)},${down(meanAt(x))}`);
-    const dots = shaded
-      ? []
-      : points.map(([x, y]) => `<circle cx="${left(x)}" cy="${down(y)}" r="3" fill="${color}"/>`);
+    const dots = points.map(([x, y]) => `<circle cx="${left(x)}" cy="${down(y)}" r="3" fill="${color}"/>`);
     const legend = text(RIGHT + 15, top + 12 + index * LINE_HEIGHT, name, 'start', color);
     return `<polyline points="${path.join(' ')}" fill="none" stroke="${color}" stroke-width="2"/>${dots.join('')}${legend}`;
   });
-  return [shade, text(LEFT, top - 10, title), ...grid, ...drawn];
+  return [text(LEFT, top - 10, title), ...grid, ...drawn];
 }
 
 /** Round values from 0 to `most`. */

@@ -1,5 +1,5 @@
 /**
- * Turns one run of the move benchmark into tables and a chart. Servers 0 to 2 are the founders, and 3 is the new node.
+ * Turns one run of the move benchmark into tables. Servers 0 to 2 are the founders, and 3 is the new node.
  */
 import { ELECTIONS } from '../lib/cluster.js';
 import { quantile, sum } from '../lib/statistics.js';
@@ -59,25 +59,6 @@ export function printControl(...runs) {
   compare('Peak RSS of a founder (MB)', ({ samples }) =>
     mb(Math.max(...samples.flatMap(({ rssBytes }) => rssBytes.slice(0, 3)))),
   );
-}
-
-export function chartOf(run) {
-  const { rate, samples, startMs, fromMs, toMs } = run;
-  const elapsed = (ms) => (ms - startMs) / 1000;
-  const seconds = secondsOf(run, startMs, samples.at(-1).atMs);
-  const bySecond = (measure) => seconds.map((latencies, second) => [second + 0.5, measure(latencies)]);
-  const bySample = (measure) => samples.map((sample) => [elapsed(sample.atMs), mb(measure(sample))]);
-  const rss = (server) => bySample(({ rssBytes }) => rssBytes[server]);
-  return {
-    panels: {
-      'Throughput, puts/s': { acknowledged: bySecond(({ length }) => length), offered: bySecond(() => rate) },
-      'Latency, ms': { p99: bySecond(p99) },
-      'Data moved, MB': { snapshots: bySample(({ movedBytes }) => movedBytes) },
-      'Resident memory, MB': { 'new node': rss(3), 'founder 1': rss(0), 'founder 2': rss(1), 'founder 3': rss(2) },
-    },
-    shaded: [fromMs, toMs].map(elapsed),
-    axis: 'seconds; shaded while kvorum cluster add runs',
-  };
 }
 
 /** The longest pauses of a group while the new node copies it, and around the moment when that node starts to vote. */
