@@ -1,47 +1,37 @@
 /**
- * How unions, intersections, XACK and GEOSEARCH scale with the size of a collection on the Redis port, and what idle
- * consumers write. The two sizes of a command take alternating turns, and every reply is checked.
+ * How unions, intersections, XACK and GEOSEARCH scale with the size of a collection on the Redis port.
+ * The two sizes of a command take alternating turns, and every reply is checked.
  */
 import assert from 'node:assert/strict';
-import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { Cluster } from './lib/cluster.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
 import { millisecondsOf } from './lib/load.js';
 import { HOST, untilQuiet } from './lib/processes.js';
-import { alternate, median, medians, ratios, sum } from './lib/statistics.js';
+import { alternate, median, medians, ratios } from './lib/statistics.js';
 import { showSpread, table } from './lib/table.js';
 
 const LARGE = 100_000;
 const FILLED_AT_ONCE = 1000;
 const PROBED_MEMBERS = 10;
 const SHORT_CALLS_PER_TURN = 15;
-const IDLE_CONSUMERS_PER_NODE = 10;
 /** A prime. Its multiples visit every element once, and seldom the same page twice in a row. */
 const STRIDE = 7919;
 
 const flags = benchmark('collections', 'Measures set algebra, consumer groups and GEO at two sizes on the Redis port.')
   .option('--turns <n>', 'of each size, for each row', positiveInteger, 5)
-  .option('--idle-seconds <n>', 'for which each kind of idle consumer is observed', positiveInteger, 3)
   .parse()
   .opts();
 
 const cluster = await Cluster.start({ flags: ['--redis-port', 0] });
-const statuses = () => Promise.all(cluster.founders.map((index) => cluster.status(index)));
-const ports = (await statuses()).map(({ redisPort }) => redisPort);
-const connect = (port) => new Redis({ host: HOST, port, retryStrategy: null });
-const redis = connect(ports[0]);
+const { redisPort } = await cluster.status(0);
+const redis = new Redis({ host: HOST, port: redisPort, retryStrategy: null });
 
-// This comes first, because the collector of the later loads' pages writes too.
-await measureIdleConsumers();
 const row = table(['Command', 'Small size', 'Large size', 'Small ms', 'Large ms', 'Large ÷ small (quartiles)']);
 await compare('SUNION', 10_000, 1, (size) => union('sadd', size, async (keys) => (await redis.sunion(keys)).length));
 await compare(`SINTER with ${PROBED_MEMBERS} members`, 1000, SHORT_CALLS_PER_TURN, intersection);
 await compare('XACK', 1000, SHORT_CALLS_PER_TURN, acknowledgement);
-await compare(`GEOSEARCH that finds ${PROBED_MEMBERS}`, 1000, SHORT_CALLS_PER_TURN, (size) => geoSearch(size, false));
-await compare(`GEOSEARCH for the nearest ${PROBED_MEMBERS}`, 1000, SHORT_CALLS_PER_TURN, (size) =>
-  geoSearch(size, true),
-);
+await compare(`GEOSEARCH that finds ${PROBED_MEMBERS}`, 1000, SHORT_CALLS_PER_TURN, geoSearch);
 await compare('ZUNIONSTORE', 10_000, 1, (size) => union('zadd', size, (keys) => redis.zunionstore('out', 2, keys)));
 redis.disconnect();
 await cluster.stop();
@@ -95,8 +85,8 @@ async function acknowledgement(size) {
   };
 }
 
-/** The points fill one square degree. The search is limited by its radius, or else by COUNT within the whole square. */
-async function geoSearch(size, hasCount) {
+/** The points fill one square degree. Each search has the radius within which it finds the wanted number. */
+async function geoSearch(size) {
   const key = `points:${size}`;
   const position = () => [10 + Math.random(), 50 + Math.random()];
   for (let count = await redis.zcard(key); count < size; count += FILLED_AT_ONCE)
@@ -111,41 +101,13 @@ async function geoSearch(size, hasCount) {
   const circles = [];
   while (circles.length < (flags.turns + 1) * SHORT_CALLS_PER_TURN) {
     const centre = position();
-    const [[, last], [, next]] = hasCount ? [[], []] : (await nearest(centre, PROBED_MEMBERS + 1)).slice(-2);
+    const [[, last], [, next]] = (await nearest(centre, PROBED_MEMBERS + 1)).slice(-2);
     circles.push({ centre, metres: (Number(last) + Number(next)) / 2 });
   }
   return () => {
     const { centre, metres } = circles.pop();
-    const find = () => (hasCount ? nearest(centre, PROBED_MEMBERS) : search(centre, metres));
-    return millisecondsOf(async () => assert.equal((await find()).length, PROBED_MEMBERS));
+    return millisecondsOf(async () => assert.equal((await search(centre, metres)).length, PROBED_MEMBERS));
   };
-}
-
-async function measureIdleConsumers() {
-  await redis.xgroup('CREATE', 'idle', 'group', '$', 'MKSTREAM');
-  const consumers = ports.flatMap((port) => Array.from({ length: IDLE_CONSUMERS_PER_NODE }, () => connect(port)));
-  for (const name of consumers.keys()) await redis.xgroup('CREATECONSUMER', 'idle', 'group', name);
-  const logEntries = async () => sum((await cluster.status(0)).groups.map(({ appliedIndex }) => appliedIndex));
-  const row = table(['Idle consumers', 'Consumers', 'Empty reads', 'Log entries']);
-  for (const [kind, options, pauseMs] of [
-    ['Blocking for 500 ms', ['BLOCK', 500], 0],
-    ['Polling every 100 ms', [], 100],
-  ]) {
-    await untilQuiet(cluster.pids);
-    const before = await logEntries();
-    const endMs = performance.now() + 1000 * flags.idleSeconds;
-    let reads = 0;
-    const poll = async (consumer, name) => {
-      while (performance.now() < endMs) {
-        assert.equal(await consumer.xreadgroup('GROUP', 'group', name, ...options, 'STREAMS', 'idle', '>'), null);
-        reads += 1;
-        await delay(pauseMs);
-      }
-    };
-    await Promise.all(consumers.map(poll));
-    row(kind, consumers.length, reads, (await logEntries()) - before);
-  }
-  for (const consumer of consumers) consumer.disconnect();
 }
 
 /** Stores a set or sorted set of the members from number `from` up to `to`, and returns its key. */

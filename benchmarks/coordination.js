@@ -4,11 +4,8 @@
  * turns, and a ratio is taken within each turn.
  */
 import { Argument } from 'commander';
-import { backup } from './coordination/backup.js';
 import { expiry } from './coordination/expiry.js';
 import { leases } from './coordination/leases.js';
-import { spanning } from './coordination/spanning.js';
-import { transfers } from './coordination/transfers.js';
 import { Driver } from './lib/driver.js';
 import { benchmark, positiveInteger } from './lib/flags.js';
 import { withoutFailures } from './lib/load.js';
@@ -22,25 +19,18 @@ const WARM_UP_SECONDS = 30;
 
 const comparisons = { watch, latency, lock, transaction };
 /** These run on Kvorum alone, and in this order, because `leases` kills a server. */
-const others = { backup, expiry, leases };
-/** These need several partitions, so they get a cluster of their own. */
-const acrossPartitions = { spanning, transfers };
+const others = { expiry, leases };
 const PARTS = `
 Parts:
   watch        events/s to many watchers of one prefix
   latency      time from a put to its event, with one watcher and with many
   lock         handovers/s of one mutex
   transaction  two puts, and two gets and puts, with many calls in flight and with one
-  spanning     latency of one transaction over two partitions, against a put
-  transfers    transfers among a few hot accounts in several partitions
-  backup       how long a backup pauses writers
   expiry       elections, lateness and put latency while keys expire together
   leases       leases that are lost when a leader is killed`;
 
 const command = benchmark('coordination', 'Measures watches, locks, transactions, TTLs and leases, beside etcd.')
-  .addArgument(
-    new Argument('[parts...]', 'default: all').choices(Object.keys({ ...comparisons, ...acrossPartitions, ...others })),
-  )
+  .addArgument(new Argument('[parts...]', 'default: all').choices(Object.keys({ ...comparisons, ...others })))
   .option('--without-etcd', 'measure only Kvorum; etcd needs its server, Go and its Go sources')
   .option('--turns <n>', 'of each store, after one to warm up', positiveInteger, 5)
   .option(
@@ -50,20 +40,13 @@ const command = benchmark('coordination', 'Measures watches, locks, transactions
     WARM_UP_SECONDS,
   )
   .option('--turn-ms <ms>', 'length of a turn, except in watch', positiveInteger, 2000)
-  .option(
-    '--partitions <n>',
-    "of Kvorum's cluster, instead of the default; for spanning and transfers: 12",
-    positiveInteger,
-  )
+  .option('--partitions <n>', "of Kvorum's cluster, instead of the default", positiveInteger)
   .option('--watchers <n>', 'watchers of the prefix', positiveInteger, 1000)
   .option('--clients <n>', 'clients over which the watchers are spread', positiveInteger, 10)
   .option('--puts <n>', 'puts of a turn in watch', positiveInteger, 500)
   .option('--rate <n>', 'puts/s in latency with many watchers; one gets ten times as many', positiveInteger, 50)
-  .option('--outstanding <n>', 'writes in flight in watch, transaction and transfers', positiveInteger, 100)
+  .option('--outstanding <n>', 'writes in flight in watch and transaction', positiveInteger, 100)
   .option('--contenders <n>', 'contenders for the mutex, each with a client of its own', positiveInteger, 5)
-  .option('--accounts <n>', 'accounts in transfers', positiveInteger, 10)
-  .option('--transfers <n>', 'transfers of each kind', positiveInteger, 5000)
-  .option('--backups <n>', 'backups beside the writers', positiveInteger, 10)
   .option('--keys <n>', 'keys of the transactions, and keys that expire together', positiveInteger, 100_000)
   .option('--idle', 'no client writes while they expire')
   .option('--leases <n>', 'leases, each with one key', positiveInteger, 10_000)
@@ -75,12 +58,7 @@ const common = { keys: flags.keys, valueBytes: 100 };
 const chosen = (parts) =>
   Object.values(parts).filter(({ name }) => !command.args.length || command.args.includes(name));
 
-if (chosen(acrossPartitions).length > 0) {
-  const driver = await startKvorum(flags.partitions ?? 12);
-  for (const part of chosen(acrossPartitions)) await part(driver.store.cluster, flags);
-  await Driver.stop([driver]);
-}
-const drivers = chosen({ ...comparisons, ...others }).length > 0 ? [await startKvorum(flags.partitions)] : [];
+const drivers = [await startKvorum(flags.partitions)];
 let printRow;
 if (chosen(comparisons).length > 0) {
   if (!flags.withoutEtcd) drivers.push(...(await startEtcd()));

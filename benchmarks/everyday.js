@@ -1,4 +1,4 @@
-/** What light load costs: paced loads on new servers and again minutes later, beside etcd and Redis. */
+/** What light load costs: paced loads on new servers and again minutes later, beside etcd. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { loads } from './everyday/loads.js';
 import { stores } from './everyday/stores.js';
@@ -13,14 +13,14 @@ const SETTLE_MS = 1000;
 
 const storeNames = Object.keys(stores);
 const loadNames = Object.keys(loads);
-const flags = benchmark('everyday', 'Measures paced loads on new servers and later. Needs etcd and redis-server.')
+const flags = benchmark('everyday', 'Measures paced loads on new servers and later. Needs etcd.')
   .option('--stores <list>', 'measured one after the other', names(storeNames), storeNames)
   .option('--loads <list>', 'in this order', names(loadNames), loadNames)
   .option('--checkout <directory>', 'measure this built checkout instead', builtCheckout)
   .option('--first-seconds <n>', 'of each load in the first pass', positiveInteger, 5)
   .option('--later-seconds <n>', 'of each load in the later pass', positiveInteger, 15)
   .option('--uptime <seconds>', "of Kvorum's servers before the later pass", positiveInteger, 300)
-  .option('--peer-uptime <seconds>', 'the same for etcd and Redis, which have no JIT compiler', positiveInteger, 60)
+  .option('--peer-uptime <seconds>', 'the same for etcd, which has no JIT compiler', positiveInteger, 60)
   .option('--no-later', 'stop after the first pass')
   .parse()
   .opts();

@@ -4,7 +4,6 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { NODES_MAX } from '@kvorum/common';
-import { PROXY_HOST, startProxies } from './failover/links.js';
 import { Cluster } from './lib/cluster.js';
 import { benchmark, numbers, positiveInteger } from './lib/flags.js';
 import { closedLoop, keyOf, millisecondsOf, Pauses, until, withoutFailures } from './lib/load.js';
@@ -20,33 +19,19 @@ const THINK_MS = 5;
 /** A fault is over once every group has acknowledged this many more writes. */
 const WRITES_PER_PHASE = 100;
 
-/**
- * The partial partitions of Ng, Haridi and Carbone, "Omni-Paxos" (EuroSys 2023). Each is a list of stages, and a stage
- * tells whether the link between two roles is cut. Role 0 is the leader, and role 1 is the node that must take over.
- */
-const partialPartitions = {
-  'quorum loss': [(a, b) => a !== 1 && b !== 1],
-  'constrained election': [(a, b) => a + b === 1, (a, b) => a === 0 || b === 0 || (a !== 1 && b !== 1)],
-  chained: [(a, b) => Math.abs(a - b) > 1],
-};
-
 const flags = benchmark(
   'failover',
   'Measures formation time and write outages, and fails if a median exceeds its bound.',
 )
   .option('--nodes <list>', 'cluster sizes', numbers(3, NODES_MAX), [3])
   .option('--repetitions <n>', 'of each row', positiveInteger, 3)
-  .option('--partial', 'instead: partial partitions of one group that has a replica on every node')
   .parse()
   .opts();
 
 const row = table(['Measure', 'Nodes', 'Median ms', 'Worst ms', 'Bound ms']);
 const results = new Map();
 for (const nodes of flags.nodes) {
-  for (let repetition = 0; repetition < flags.repetitions; repetition += 1) {
-    if (!flags.partial) await failServers(nodes);
-    else for (const [name, stages] of Object.entries(partialPartitions)) await cutLinks(nodes, name, stages);
-  }
+  for (let repetition = 0; repetition < flags.repetitions; repetition += 1) await failServers(nodes);
   for (const [name, { times, boundMs }] of results) {
     row(name, nodes, Math.round(median(times)), Math.max(...times), boundMs);
     if (median(times) > boundMs) process.exitCode = 1;
@@ -82,23 +67,6 @@ async function failServers(nodes) {
     record('Write outage after a leader is paused (SIGSTOP)', await outageOf(() => signal('SIGSTOP')));
     record('Write outage while it resumes', await outageOf(() => signal('SIGCONT') && untilBalanced()));
     record('Write outage after a leader is stopped (SIGTERM)', await outageOf(() => cluster.kill(leader, 'SIGTERM')));
-  });
-}
-
-async function cutLinks(nodes, name, stages) {
-  const flags = ['--replication', nodes, '--advertise', PROXY_HOST];
-  const cluster = await Cluster.plan({ nodes, partitions: 1, flags });
-  let isCut = () => false;
-  await startProxies(cluster.ports, (a, b) => isCut(a, b));
-  await cluster.form();
-  await underLoad(cluster, async (outageOf) => {
-    const statuses = await Promise.all(cluster.founders.map((index) => cluster.status(index)));
-    const leader = statuses.findIndex(({ groups }) => groups.some(({ group, leading }) => group === 1 && leading));
-    const roleOf = (index) => (index - leader + nodes) % nodes;
-    let outageMs;
-    for (const stage of stages) outageMs = await outageOf(() => (isCut = (a, b) => stage(roleOf(a), roleOf(b))));
-    record(`Write outage in a partial partition: ${name}`, outageMs);
-    isCut = () => false;
   });
 }
 

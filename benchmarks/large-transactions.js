@@ -3,7 +3,7 @@
  * and the peak RSS.
  */
 import Bull from 'bull';
-import { FlowProducer, Queue, Worker } from 'bullmq';
+import { Queue } from 'bullmq';
 import { Argument } from 'commander';
 import { Redis } from 'ioredis';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -13,12 +13,11 @@ import { millisecondsOf, until } from './lib/load.js';
 import { HOST, untilQuiet, watchMemory } from './lib/processes.js';
 import { table } from './lib/table.js';
 
-const loads = { multi, script, del, drain, flow, bulk, four };
+const loads = { multi, script, del, drain, bulk };
 const command = benchmark('large-transactions', 'Measures large requests on the Redis port.')
   .addArgument(new Argument('[loads...]', 'default: all').choices(Object.keys(loads)))
   .option('--keys <n>', 'of a request; the queues get jobs in proportion', positiveInteger, 128_000)
   .option('--tagged', 'all keys of a request share a tag')
-  .option('--worker', 'a worker at another node uses the queue meanwhile')
   .option('--memory <size>', 'budget of each server', '1GiB')
   .parse();
 const flags = command.opts();
@@ -27,10 +26,8 @@ const VALUE = 'v'.repeat(120);
 const INCREMENT = "for i = 1, ARGV[2] do redis.call('incr', ARGV[1] .. i) end";
 
 const cluster = await Cluster.start({ flags: ['--redis-port', 0, '--memory', flags.memory] });
-const nodes = await Promise.all(
-  cluster.founders.map(async (at) => ({ host: HOST, port: (await cluster.status(at)).redisPort })),
-);
-const [redis, bystander] = [new Redis(nodes[0]), new Redis(nodes[0])];
+const node = { host: HOST, port: (await cluster.status(0)).redisPort };
+const [redis, bystander] = [new Redis(node), new Redis(node)];
 const times = (count, make) => Array.from({ length: Math.round(count) }, (_, at) => make(at));
 const named = (name) => (flags.tagged ? `{${name}}` : name);
 const row = table([
@@ -80,10 +77,6 @@ async function isFinished() {
   return !groups.some(({ intents }) => intents > 0);
 }
 
-function setAll(client, name, count = flags.keys) {
-  return client.mset(times(count, (at) => [named(name) + at, VALUE]).flat());
-}
-
 async function multi() {
   const commands = redis.multi(times(flags.keys, (at) => ['set', named('multi') + at, VALUE]));
   await measure(`MULTI of ${flags.keys} SETs`, () => commands.exec());
@@ -95,42 +88,19 @@ async function script() {
 }
 
 async function del() {
-  await setAll(redis, 'del');
+  await redis.mset(times(flags.keys, (at) => [named('del') + at, VALUE]).flat());
   await measure(`DEL of ${flags.keys} keys`, () => redis.del(times(flags.keys, (at) => named('del') + at)));
 }
 
-async function four() {
-  const clients = times(4, (at) => new Redis(nodes[at % 3]));
-  await measure(`Four MSETs of ${flags.keys} keys`, () =>
-    Promise.all(clients.map((client, at) => setAll(client, `f${at}-`))),
-  );
-  for (const client of clients) client.disconnect();
-}
-
-async function besideWorker(name, request) {
-  const worker = flags.worker && new Worker(name, () => delay(5), { connection: nodes[1] });
-  if (worker) await worker.on('error', ({ message }) => process.stderr.write(`worker: ${message}\n`)).waitUntilReady();
-  await request();
-  if (worker) await worker.close();
-}
-
 async function drain() {
-  const [queue, jobs] = [new Queue(named('drain'), { connection: nodes[0] }), Math.round(flags.keys / 6.4)];
+  const [queue, jobs] = [new Queue(named('drain'), { connection: node }), Math.round(flags.keys / 6.4)];
   await queue.addBulk(times(jobs, (at) => ({ name: 'mail', data: { at } })));
-  await measure(`BullMQ: drain() of ${jobs} jobs`, () => besideWorker(queue.name, () => queue.drain()));
+  await measure(`BullMQ: drain() of ${jobs} jobs`, () => queue.drain());
   await queue.close();
 }
 
-async function flow() {
-  const [producer, queueName] = [new FlowProducer({ connection: nodes[0] }), named('flow')];
-  const children = times(flags.keys / 12.8, (at) => ({ name: 'child', queueName, data: { at } }));
-  const add = () => producer.add({ name: 'parent', queueName, children });
-  await measure(`BullMQ: flow of ${children.length} children`, () => besideWorker(queueName, add));
-  await producer.close();
-}
-
 async function bulk() {
-  const queue = new Bull(named('bulk'), { redis: nodes[0] });
+  const queue = new Bull(named('bulk'), { redis: node });
   const jobs = times(flags.keys / 12.8, (at) => ({ data: { at } }));
   await measure(`Bull: addBulk of ${jobs.length} jobs`, () => queue.addBulk(jobs));
   await queue.close();

@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { keyOf } from '../lib/load.js';
-import { openQueues, QUEUES } from './queues.js';
+import { openQueues } from './queues.js';
 
 const VALUE = 'x'.repeat(100);
 /** So short that sessions expire while they are measured. */
@@ -13,17 +13,13 @@ const LOCKS = 20;
 const LOCK_TTL_MS = 15_000;
 
 const waiting = { unit: 'second', rate: 0 };
-const jobs = { unit: 'job', rate: 10 };
-const onQueues = (options) => ({ needsRedis: true, open: (store) => openQueues(store.redisPort, options) });
 
 export const loads = {
   idle: { title: 'Idle', ...waiting, open: () => ({}) },
   puts: { title: '100 puts/s', unit: 'put', rate: 100, open: openPuts },
   sessions: { title: '20 sessions/s with TTLs', unit: 'session', rate: 20, open: openSessions },
   locks: { title: `${LOCKS} held locks and idle watches`, ...waiting, open: openLocks },
-  jobs: { title: '10 jobs/s', ...jobs, ...onQueues() },
-  'tagged-jobs': { title: '10 jobs/s with tags', ...jobs, ...onQueues({ tagged: true }) },
-  workers: { title: `${QUEUES} idle workers`, ...waiting, ...onQueues() },
+  jobs: { title: '10 jobs/s', unit: 'job', rate: 10, needsRedis: true, open: openQueues },
 };
 
 function openPuts(store) {

@@ -3,14 +3,14 @@ import { EventEmitter, once } from 'node:events';
 import { Queue, Worker } from 'bullmq';
 import { HOST } from '../lib/processes.js';
 
-export const QUEUES = 17;
+const QUEUES = 17;
 const CONCURRENCY = 5;
 const JOB_TIMEOUT_MS = 90_000;
 
 /** `operation` adds a job to the next queue, and resolves when the job is completed. */
-export async function openQueues(port, { tagged = false } = {}) {
-  const connection = { host: HOST, port };
-  const names = Array.from({ length: QUEUES }, (_, number) => (tagged ? `{q${number}}` : `q${number}`));
+export async function openQueues({ redisPort }) {
+  const connection = { host: HOST, port: redisPort };
+  const names = Array.from({ length: QUEUES }, (_, number) => `q${number}`);
   let added = 0;
   const completions = new EventEmitter().setMaxListeners(0);
   const queues = names.map((name) => new Queue(name, { connection, defaultJobOptions: { removeOnComplete: true } }));

@@ -3,10 +3,7 @@
  * them. `counts` returns the requests and fsyncs so far, as the servers count them.
  */
 import path from 'node:path';
-import { Redis } from 'ioredis';
 import { Cluster, THIS_CHECKOUT } from '../lib/cluster.js';
-import { HOST } from '../lib/processes.js';
-import { startRedisServer } from '../lib/redis-server.js';
 import { sum } from '../lib/statistics.js';
 import * as etcd from '../stores/etcd.js';
 import * as kvorum from '../stores/kvorum.js';
@@ -14,7 +11,7 @@ import * as kvorum from '../stores/kvorum.js';
 /** As Kvorum's client does. */
 const RENEWALS_PER_TTL = 3;
 
-export const stores = { kvorum: startKvorum, etcd: startEtcd, redis: startRedis };
+export const stores = { kvorum: startKvorum, etcd: startEtcd };
 
 async function startKvorum(checkout = THIS_CHECKOUT) {
   const cluster = await Cluster.start({ checkout, flags: ['--redis-port', 0] });
@@ -86,42 +83,5 @@ async function startEtcd() {
       };
     },
     stop,
-  };
-}
-
-/** A lock is a key whose TTL is renewed, and a watch is a subscription. Redis does not count its fsyncs. */
-async function startRedis() {
-  const { port, pids, stop } = await startRedisServer();
-  const client = new Redis(port, HOST);
-  const subscriber = client.duplicate();
-  const info = async (field) => new RegExp(`^${field}:(.*)$`, 'm').exec(await client.info())[1];
-  let scrapes = 0;
-  return {
-    name: `Redis ${await info('redis_version')}`,
-    pids,
-    redisPort: port,
-    get: (key) => client.get(key),
-    put: (key, value) => client.set(key, value),
-    putWithTtl: (key, value, ttlMs) => client.set(key, value, 'PX', ttlMs),
-    async lock(name, ttlMs) {
-      await client.set(name, 'held', 'PX', ttlMs, 'NX');
-      const timer = setInterval(() => client.pexpire(name, ttlMs), ttlMs / RENEWALS_PER_TTL);
-      return () => {
-        clearInterval(timer);
-        return client.del(name);
-      };
-    },
-    async watch(key) {
-      await subscriber.subscribe(key);
-      return () => subscriber.unsubscribe(key);
-    },
-    async counts() {
-      scrapes += 1;
-      return { requests: Number(await info('total_commands_processed')) - scrapes, syncs: NaN };
-    },
-    async stop() {
-      await Promise.all([client.quit(), subscriber.quit()]);
-      await stop();
-    },
   };
 }
