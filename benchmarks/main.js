@@ -25,7 +25,6 @@ const benchmarks = {
   soak: 'whether memory, descriptors, files and CPU time level off while clients and names churn',
   overload: 'errors, latency, elections and memory beside a misbehaving client',
   memory: 'peak memory within --memory, under greedy clients of every protocol, a backup and a move',
-  'memory-trials': 'the same in a restart, a catch-up and churn, and with many sessions, leases or snapshots',
   failover: 'formation time, and write outages when a leader is killed, paused or stopped',
   start: 'restart time with much data',
   open: 'start time and idle memory of open(), beside a bare server',

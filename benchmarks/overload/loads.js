@@ -125,7 +125,7 @@ async function openMany(count, open) {
   return opened;
 }
 
-export async function openWebSocket(server, { tls, token }) {
+async function openWebSocket(server, { tls, token }) {
   const socket = new WebSocket(`${tls === undefined ? 'ws' : 'wss'}://${server}${CLIENT_PATH}`, CLIENT_SUBPROTOCOL, {
     ...tls,
     headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
