@@ -1,7 +1,6 @@
 /**
  * The cost of moving replicas. Three servers are filled and their capacity is measured. A fourth is then added with
- * `kvorum cluster add`, under an open loop at a share of that capacity. The control is a fresh cluster that gets the
- * same load for the same time, and no change.
+ * `kvorum cluster add`, under an open loop at a share of that capacity.
  *
  * Invariant: after the fill, every put overwrites a key with a value of the same size, so the size of each group is
  * constant.
@@ -14,7 +13,7 @@ import { Cluster, programOf } from './lib/cluster.js';
 import { benchmark, numbers, positiveInteger } from './lib/flags.js';
 import { closedLoop, during, inParallel, keyOf, openLoop, Pauses, randomKey, summarize } from './lib/load.js';
 import { usageOf } from './lib/processes.js';
-import { printControl, printTables } from './move/report.js';
+import { printTables } from './move/report.js';
 
 const SPARE = 3;
 const SAMPLE_MS = 250;
@@ -27,20 +26,15 @@ const flags = benchmark('move', 'Adds a fourth node to a loaded cluster of three
   .option('--outstanding <n>', 'puts in flight while the capacity is measured', positiveInteger, 1000)
   .option('--load-percent <n>', 'steady load, as a share of the capacity', positiveInteger, 50)
   .option('--seconds <n>', 'of the capacity measurement, and before and after the change', positiveInteger, 15)
-  .option('--control', 'repeat each run without the change, to show what the load alone causes')
   .parse()
   .opts();
 
 const value = randomBytes(flags.valueBytes);
 for (const megabytes of flags.megabytes) {
-  const keys = Math.ceil((megabytes * 1e6) / flags.valueBytes);
-  const run = await measure(keys, addSpare);
-  printTables(run);
-  if (flags.control) printControl(run, await measure(keys, () => delay(run.toMs - run.fromMs), run.rate));
+  printTables(await measure(Math.ceil((megabytes * 1e6) / flags.valueBytes)));
 }
 
-/** Without `fixedRate`, the load is a share of the measured capacity. */
-async function measure(keys, change, fixedRate) {
+async function measure(keys) {
   const cluster = await Cluster.start({ partitions: flags.partitions, spares: 1 });
   await cluster.launch(SPARE, '/livez');
   const client = await cluster.connect({ timeoutMs: 30_000 });
@@ -52,7 +46,7 @@ async function measure(keys, change, fixedRate) {
   await inParallel(flags.outstanding, (next) => next < keys, fillKey);
   const put = () => client.put(randomKey(keys), value);
   const capacity = summarize(await closedLoop(flags.outstanding, during(flags.seconds * 1000), put)).perSecond;
-  const rate = fixedRate ?? (capacity * flags.loadPercent) / 100;
+  const rate = (capacity * flags.loadPercent) / 100;
 
   // The founders are not scraped during the change.
   const scrape = () => cluster.metrics([...cluster.founders, SPARE]);
@@ -64,7 +58,7 @@ async function measure(keys, change, fixedRate) {
   };
   let isRunning = true;
   const [interval, samples, { failures }] = await Promise.all([
-    amidLoad(() => change(cluster)).finally(() => (isRunning = false)),
+    amidLoad(() => addSpare(cluster)).finally(() => (isRunning = false)),
     sampleSpare(cluster, () => isRunning),
     openLoop(rate, () => isRunning, recordedPut),
   ]);

@@ -77,8 +77,8 @@ export class Cluster {
   }
 
   /** Starts or restarts a server, and resolves once it passes the probe. */
-  launch(index, probe, checkout = this.#options.checkout, flags = []) {
-    const { founderFlags, commonFlags, environmentOf } = this.#options;
+  launch(index, probe, flags = []) {
+    const { founderFlags, commonFlags, checkout, environmentOf } = this.#options;
     const args = ['-p', this.ports[index], '--data-dir', this.directoryOf(index), '--log-level', 'error'];
     args.push(...flags);
     if (index > 0) args.push('-s', this.addresses[0]);

@@ -1,7 +1,6 @@
 /**
  * Turns one run of the move benchmark into tables. Servers 0 to 2 are the founders, and 3 is the new node.
  */
-import { ELECTIONS } from '../lib/cluster.js';
 import { quantile, sum } from '../lib/statistics.js';
 import { showFailures, table } from '../lib/table.js';
 
@@ -47,18 +46,6 @@ export function printTables(run) {
   const printMove = table(['Moved group', 'MB', 'Longest pause while copying (ms)', 'At the handover (ms)']);
   for (const { group, copyMs, handoverMs } of moves)
     if (groupBytes[group] > 0) printMove(group, mb(groupBytes[group]), copyMs, handoverMs);
-}
-
-/** Compares a run with its control, which had the same load for the same time and no change. */
-export function printControl(...runs) {
-  const row = table(['Measure', 'With the change', 'Without it']);
-  const compare = (name, measure) => row(name, ...runs.map(measure));
-  compare('Elections, without transfers', ({ growthOf }) => growthOf(ELECTIONS));
-  compare('Longest pause of any group (ms)', ({ pauses, fromMs, toMs }) => pauses.longest(fromMs, toMs));
-  compare('p99 (ms)', (run) => p99(secondsOf(run, run.fromMs, run.toMs).flat()));
-  compare('Peak RSS of a founder (MB)', ({ samples }) =>
-    mb(Math.max(...samples.flatMap(({ rssBytes }) => rssBytes.slice(0, 3)))),
-  );
 }
 
 /** The longest pauses of a group while the new node copies it, and around the moment when that node starts to vote. */
