@@ -11,15 +11,11 @@ import { groupOfHash, keyHash } from '@kvorum/common';
 import { Cluster, ELECTIONS } from './lib/cluster.js';
 import { benchmark, numbers, positiveInteger } from './lib/flags.js';
 import { closedLoop, fill, Pauses, randomKey } from './lib/load.js';
-import { bytesIn, usageOf } from './lib/processes.js';
+import { usageOf } from './lib/processes.js';
 import { sum } from './lib/statistics.js';
 import { show, showFailures, table } from './lib/table.js';
 
 const SAMPLE_MS = 50;
-const DISK_SAMPLE_MS = 500;
-const PROGRESS_MS = 5000;
-/** An idle node checks for garbage within two intervals of 5 s. */
-const SETTLE_MS = 12_000;
 
 const flags = benchmark('split', 'Splits the partitions of a loaded cluster of three, and measures the cost.')
   .option('--megabytes <list>', 'size of all values; one run for each', numbers(1, 100_000), [100, 1000])
@@ -52,8 +48,6 @@ async function measure(keys) {
     // A child has no earlier write to pause after, so the pauses are those of the final ranges of hashes.
     pauses.acknowledged({ served: { group: groupOfHash(keyHash(client.layout, key), count) } });
   };
-  let diskBytes = diskBytesOf(cluster);
-  const diskSampler = setInterval(() => (diskBytes = diskBytesOf(cluster)), DISK_SAMPLE_MS);
   const sample = () => {
     const usages = cluster.pids.map(usageOf);
     return {
@@ -62,7 +56,6 @@ async function measure(keys) {
       isCommitted: client.layout.groups.length > count,
       rssBytes: Math.max(...usages.map(({ memoryBytes }) => memoryBytes)),
       cpuUs: sum(usages.map(({ cpuUs }) => cpuUs)),
-      diskBytes,
     };
   };
   const samples = [sample()];
@@ -70,56 +63,25 @@ async function measure(keys) {
   const electionsBefore = (await cluster.metrics())(ELECTIONS);
   let isRunning = true;
   const [interval, { failures }] = await Promise.all([
-    splitAmidLoad(client, samples).finally(() => (isRunning = false)),
+    splitAmidLoad(client).finally(() => (isRunning = false)),
     closedLoop(flags.outstanding, () => isRunning, put),
   ]);
   clearInterval(sampler);
-  clearInterval(diskSampler);
   const elections = (await cluster.metrics())(ELECTIONS) - electionsBefore;
-  report('waiting for the garbage to be reclaimed');
-  const finalBytes = await settledBytesOf(cluster);
   await cluster.stop();
-  return { ...interval, ...phasesOf(samples, interval), pauses, failures, elections, finalBytes };
+  return { ...interval, ...phasesOf(samples, interval), pauses, failures, elections };
 }
 
 /** Returns the plan, and when the split started and ended. The load runs for `--seconds` on either side. */
-async function splitAmidLoad(client, samples) {
+async function splitAmidLoad(client) {
   await delay(flags.seconds * 1000);
   const fromMs = performance.now();
-  let reported = samples.at(-1);
-  let copiedBytes = 0;
-  const onProgress = ({ split }) => {
-    const now = samples.at(-1);
-    if (split?.stage !== 'preparing') return;
-    copiedBytes = split.copiedBytes;
-    if (now.atMs - reported.atMs < PROGRESS_MS) return;
-    const [copied, total, disk] = [copiedBytes, split.totalBytes, now.diskBytes].map((bytes) => show(bytes / 1e6));
-    report(`all nodes: ${copied} of ${total} MB copied; ${show(rateOf([reported, now]))} puts/s; disk: ${disk} MB`);
-    reported = now;
-  };
   report(`splitting into ${count} partitions`);
-  const { split: plan } = await client.cluster.change({ type: 'partitions', count }, { onProgress });
+  const { split: plan } = await client.cluster.change({ type: 'partitions', count });
   const toMs = performance.now();
   report('the split has ended');
   await delay(flags.seconds * 1000);
-  return { plan, copiedBytes, fromMs, toMs };
-}
-
-/** The size of the largest data directory. */
-function diskBytesOf(cluster) {
-  return Math.max(...cluster.founders.map((index) => bytesIn(cluster.directoryOf(index))));
-}
-
-/** The size of the largest data directory once it has stopped changing. */
-async function settledBytesOf(cluster) {
-  let settledBytes = diskBytesOf(cluster);
-  for (let steadyMs = 0; steadyMs < SETTLE_MS;) {
-    await delay(DISK_SAMPLE_MS);
-    const bytes = diskBytesOf(cluster);
-    if (Math.abs(bytes - settledBytes) < settledBytes / 1000) steadyMs += DISK_SAMPLE_MS;
-    else [settledBytes, steadyMs] = [bytes, 0];
-  }
-  return settledBytes;
+  return { plan, fromMs, toMs };
 }
 
 function report(line) {
@@ -148,7 +110,7 @@ function phasesOf(samples, { fromMs, toMs }) {
 }
 
 function printTable(results) {
-  const peakMbOf = (figure) => (phase) => Math.max(...phase.map((sample) => sample[figure])) / 1e6;
+  const peakMbOf = (phase) => Math.max(...phase.map(({ rssBytes }) => rssBytes)) / 1e6;
   const cpuOf = (phase) => (phase.at(-1).cpuUs - phase[0].cpuUs) / (phase.at(-1).puts - phase[0].puts);
   const row = table(['Measure', ...flags.megabytes.map((megabytes) => `${megabytes} MB`)]);
   const print = (name, measureOf) => row(name, ...results.map(measureOf));
@@ -162,14 +124,7 @@ function printTable(results) {
   print('Puts/s before, in the preparation, after', (run) => [run.before, run.preparation, run.after].map(rateOf));
   print('Share of the rate in the preparation', (run) => rateOf(run.preparation) / rateOf(run.before));
   print('Server CPU per put before, in the preparation (µs)', (run) => [run.before, run.preparation].map(cpuOf));
-  print('Peak RSS before, during, after (MB)', (run) => [run.before, run.during, run.after].map(peakMbOf('rssBytes')));
-  print('Disk space of a node in the plan (MB)', ({ plan }) => plan.disks[0].neededBytes / 1e6);
-  print('Copied by a node (MB)', ({ plan, copiedBytes }) => copiedBytes / plan.disks.length / 1e6);
-  print('Data directory before, at its peak, once idle (MB)', (run) => [
-    run.during[0].diskBytes / 1e6,
-    peakMbOf('diskBytes')([...run.during, ...run.after]),
-    run.finalBytes / 1e6,
-  ]);
+  print('Peak RSS before, during, after (MB)', (run) => [run.before, run.during, run.after].map(peakMbOf));
   print('Elections, with the first of each child', ({ elections }) => elections);
   print('Failed puts', ({ failures }) => showFailures(failures));
 }
