@@ -34,6 +34,7 @@ import { KeyValueMachine } from '../packages/server/dist/core/state/key-value-ma
 import { GroupState } from '../packages/server/dist/core/state/group-state.js';
 import { RecordCache } from '../packages/server/dist/core/state/key-value/record-cache.js';
 import { World } from '../simulations/dist/world/world.js';
+import { table } from './lib/table.js';
 
 const BATCH = 100;
 const ROUNDS = 300;
@@ -70,8 +71,7 @@ const cases = {
 };
 
 let isTooMuch = false;
-print(['part', 'a second', 'bytes left', 'allowed']);
-print(['---', '--:', '--:', '--:']);
+const row = table(['part', 'a second', 'bytes left', 'allowed']);
 for (const [name, { bytes: allowed, warmUp = ROUNDS, rounds = ROUNDS, round }] of Object.entries(cases)) {
   for (let i = 0; i < warmUp; i += 1) await round();
   globalThis.gc();
@@ -83,7 +83,7 @@ for (const [name, { bytes: allowed, warmUp = ROUNDS, rounds = ROUNDS, round }] o
   const seconds = (performance.now() - startMs) / 1000;
   const bytes = (memory() - before) / rounds / BATCH;
   isTooMuch ||= bytes > allowed * MARGIN;
-  print([name, number((rounds * BATCH) / seconds), number(bytes), number(allowed)]);
+  row(name, (rounds * BATCH) / seconds, Math.round(bytes), allowed);
 }
 for (const each of opened) await each.close();
 await rm(directory, { recursive: true, force: true });
@@ -279,12 +279,4 @@ async function log() {
       { group: GROUP, hardState: undefined, compactedIndex: from - 1, append: { from: from - 1, entries } },
     ]);
   };
-}
-
-function number(value) {
-  return Math.round(value).toLocaleString('en');
-}
-
-function print(cells) {
-  process.stdout.write(`| ${cells.join(' | ')} |\n`);
 }
