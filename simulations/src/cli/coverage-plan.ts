@@ -12,7 +12,7 @@ export interface Stage {
   readonly scenarios: readonly string[];
   /** The default is 1. */
   readonly firstSeed?: number;
-  /** The number of seeds that always run. Further seeds follow while something is `missing`. */
+  /** The number of seeds that always run. Further seeds follow while something required has not occurred. */
   readonly seeds: number;
   /** The percentage of each scenario's runs that are repeated to compare trace hashes, rounded up. The default is 1. */
   readonly repeatPercent?: number;
@@ -20,8 +20,12 @@ export interface Stage {
   readonly overrides?: Partial<Batch['options']>;
   /** The minimum number of checked operations. Further seeds do not count towards it. */
   readonly operationsMin?: number;
-  /** Names what must happen in some run and has not happened yet. */
-  readonly missing?: (tally: Tally) => readonly string[];
+  /** The coverage marks, counted events and faults that must each occur in some run. */
+  readonly marks?: readonly string[];
+  readonly counts?: readonly string[];
+  readonly faults?: readonly string[];
+  /** Requires every coverage mark but these, the scripted ones, and those in the `marks` of any stage. */
+  readonly allMarksBut?: readonly string[];
 }
 
 /**
@@ -46,126 +50,35 @@ const SCRIPTED_MARKS = [
   'yielded-to-unseen-leader',
 ];
 
-/** Only seeds with slow reads reach these. */
-const SLOW_READ_MARKS = ['cold-read', 'entry-waits-for-reads', 'follower-waits-for-reads'];
-
-/** Only membership changes reach these. */
-const MOVE_MARKS = ['entered-by-catch-up', 'entered-by-snapshot'];
-
-/** Only scenarios with watchers reach these. */
-const WATCH_MARKS = ['watch-from-history'];
-
-/** The marks that only scenarios with deadlines reach. */
-const EXPIRY_MARKS = ['read-waits-for-tick'];
-
-/** The marks that only outages of the whole cluster reach. */
-const DOWNTIME_MARKS = ['downtime-credited', 'read-waits-for-credit'];
-
-/** Only transactions across groups and cluster snapshots reach these. */
-const TRANSACTION_MARKS = [
-  'blocked-by-intent',
-  'finish-repeated',
-  'intent-resolved',
-  'pause-timed-out',
-  'pin-refused',
-  'transaction-aborted',
-  'transaction-conflict',
-  'waited-for-intent',
-];
-
-/** The marks that only large transactions reach. */
-const PART_MARKS = ['parts-aborted', 'parts-committed'];
-
-/** The marks that only contended transactions reach. */
-const RESERVATION_MARKS = ['reservation-expired', 'reservation-renewed', 'waited-for-reservation'];
-
-/** Only splits reach these. */
-const SPLIT_MARKS = [
-  'rerouted-after-split',
-  'split-child-opened-empty',
-  'split-cut-reached-unready',
-  'split-reply-in-old-session',
-  'split-request-early',
-  'split-request-outdated',
-];
-
-/** Only splits of groups with leases, watchers and readers of the history reach these. */
-const SPLIT_COORDINATION_MARKS = ['split-history-of-heir', 'split-lease-copied', 'split-watch-ended'];
-
-const SPLIT_EVENTS = [
-  ...['plan', 'commit', 'cut', 'start', 'finish'].map((step) => `crashes at a split's ${step}`),
-  'scans continued in heirs',
-];
-
-const TRANSACTION_EVENTS = [
-  'cluster snapshots read',
-  'expiries deferred',
-  'groups moved',
-  'histories read',
-  'intents applied',
-  'intents dropped',
-  'invariants checked',
-  'snapshots of keys read',
-  'stale writes refused',
-  'transactions rejected',
-];
-
-/** The coordination checkers prove little unless these happen. */
-const COORDINATION_EVENTS = [
-  'authors read',
-  'groups moved',
-  'histories read',
-  'histories read by version',
-  'keys expired',
-  'leases expired',
-  'previous values read',
-  'ranges purged',
-  'stale writes refused',
-  'transactions rejected',
-  'watch events: reset',
-  'watch events: stale',
-  'watches reopened from a cursor',
-  'watches resumed at another member',
-];
-
-/** The marks that no run has hit, except those that a scripted test or another stage requires. */
-function missingMarks(tally: Tally, requiredElsewhere: readonly string[]): string[] {
-  const exempt = [
-    ...SCRIPTED_MARKS,
-    ...SLOW_READ_MARKS,
-    ...MOVE_MARKS,
-    ...WATCH_MARKS,
-    ...EXPIRY_MARKS,
-    ...DOWNTIME_MARKS,
-    ...TRANSACTION_MARKS,
-    ...PART_MARKS,
-    ...RESERVATION_MARKS,
-    ...SPLIT_MARKS,
-    ...SPLIT_COORDINATION_MARKS,
-    ...requiredElsewhere,
+/** Names what the stage requires and its runs have not reached yet. */
+export function missingIn(tally: Tally, { marks = [], counts = [], faults = [], allMarksBut }: Stage): string[] {
+  const exempt = [...SCRIPTED_MARKS, ...COVERAGE_PLAN.flatMap((stage) => stage.marks ?? []), ...(allMarksBut ?? [])];
+  return [
+    ...(allMarksBut === undefined ? [] : marksNeverHit(tally).filter((name) => !exempt.includes(name))),
+    ...uncounted(tally.marks, marks),
+    ...uncounted(tally.counts, counts),
+    ...uncounted(tally.faults, faults),
   ];
-  return marksNeverHit(tally).filter((name) => !exempt.includes(name));
 }
 
 function uncounted(counts: Readonly<Record<string, number>>, names: readonly string[]): string[] {
   return names.filter((name) => (counts[name] ?? 0) === 0);
 }
 
+/** A stage's `marks` are those that only its scenarios reach. Its checkers prove little unless its `counts` occur. */
 export const COVERAGE_PLAN: readonly Stage[] = [
   {
     scenarios: ['chaos-limits'],
     firstSeed: 121,
     seeds: 4,
-    missing: (tally) => missingMarks(tally, ['learner-done', 'local-read-behind', 'log-cut', 'read-hedged']),
+    allMarksBut: ['learner-done', 'local-read-behind', 'log-cut', 'read-hedged'],
   },
   {
     scenarios: ['chaos-3', 'chaos-5', 'chaos-5-wide', 'chaos-limits'],
     seeds: 3,
     operationsMin: 4400,
-    missing: ({ faults, marks }) => [
-      ...uncounted(faults, [...strikes, 'slow-reads']),
-      ...uncounted(marks, SLOW_READ_MARKS),
-    ],
+    faults: [...strikes, 'slow-reads'],
+    marks: ['cold-read', 'entry-waits-for-reads', 'follower-waits-for-reads'],
   },
   {
     scenarios: [
@@ -183,37 +96,66 @@ export const COVERAGE_PLAN: readonly Stage[] = [
     seeds: 1,
     repeatPercent: 0,
     operationsMin: 16_000,
-    missing: (tally) =>
-      missingMarks(tally, [
-        'applied-in-parts',
-        'session-lost-with-unknown-outcome',
-        'slow-reader-closed',
-        'stood-still',
-      ]),
+    allMarksBut: ['applied-in-parts', 'session-lost-with-unknown-outcome', 'slow-reader-closed', 'stood-still'],
   },
   { scenarios: ['chaos-levels'], seeds: 2 },
   {
     scenarios: ['chaos-elastic'],
     seeds: 4,
     operationsMin: 1000,
-    missing: ({ marks, counts }) => [
-      ...uncounted(marks, MOVE_MARKS),
-      ...uncounted(counts, ['returns after a removal']),
-    ],
+    marks: ['entered-by-catch-up', 'entered-by-snapshot'],
+    counts: ['returns after a removal'],
   },
   {
     scenarios: ['chaos-coordination'],
     seeds: 4,
-    missing: ({ marks, counts }) => [...uncounted(marks, WATCH_MARKS), ...uncounted(counts, COORDINATION_EVENTS)],
+    marks: ['watch-from-history'],
+    counts: [
+      'authors read',
+      'groups moved',
+      'histories read',
+      'histories read by version',
+      'keys expired',
+      'leases expired',
+      'previous values read',
+      'ranges purged',
+      'stale writes refused',
+      'transactions rejected',
+      'watch events: reset',
+      'watch events: stale',
+      'watches reopened from a cursor',
+      'watches resumed at another member',
+    ],
   },
   { scenarios: ['chaos-coordination'], seeds: 1, overrides: { protocol: 'raft' } },
   { scenarios: ['chaos-coordination'], seeds: 1, overrides: { protocol: 'multi-paxos' } },
-  { scenarios: ['mass-expiry'], seeds: 1, missing: ({ marks }) => uncounted(marks, EXPIRY_MARKS) },
-  { scenarios: ['downtime'], seeds: 2, missing: ({ marks }) => uncounted(marks, DOWNTIME_MARKS) },
+  { scenarios: ['mass-expiry'], seeds: 1, marks: ['read-waits-for-tick'] },
+  { scenarios: ['downtime'], seeds: 2, marks: ['downtime-credited', 'read-waits-for-credit'] },
   {
     scenarios: ['chaos-transactions'],
     seeds: 4,
-    missing: ({ marks, counts }) => [...uncounted(marks, TRANSACTION_MARKS), ...uncounted(counts, TRANSACTION_EVENTS)],
+    marks: [
+      'blocked-by-intent',
+      'finish-repeated',
+      'intent-resolved',
+      'pause-timed-out',
+      'pin-refused',
+      'transaction-aborted',
+      'transaction-conflict',
+      'waited-for-intent',
+    ],
+    counts: [
+      'cluster snapshots read',
+      'expiries deferred',
+      'groups moved',
+      'histories read',
+      'intents applied',
+      'intents dropped',
+      'invariants checked',
+      'snapshots of keys read',
+      'stale writes refused',
+      'transactions rejected',
+    ],
   },
   { scenarios: ['chaos-transactions'], seeds: 1, overrides: { protocol: 'raft' } },
   { scenarios: ['single-leader'], seeds: 1, overrides: { protocol: 'raft' } },
@@ -221,30 +163,41 @@ export const COVERAGE_PLAN: readonly Stage[] = [
   {
     scenarios: ['large-transactions'],
     seeds: 1,
-    missing: ({ marks }) => uncounted(marks, PART_MARKS),
+    marks: ['parts-aborted', 'parts-committed'],
   },
-  { scenarios: ['contention'], seeds: 1, missing: ({ marks }) => uncounted(marks, RESERVATION_MARKS) },
+  {
+    scenarios: ['contention'],
+    seeds: 1,
+    marks: ['reservation-expired', 'reservation-renewed', 'waited-for-reservation'],
+  },
   { scenarios: ['chaos-limits'], seeds: 1, overrides: { protocol: 'paxos-register' } },
   { scenarios: ['grow-and-shrink', 'two-deaths', 'removed-leader', 'recover-data', 'recover-metadata'], seeds: 1 },
   {
     scenarios: ['chaos-splits', 'missed-splits'],
     seeds: 3,
-    missing: ({ marks, counts, faults }) => [
-      ...uncounted(marks, SPLIT_MARKS),
-      ...uncounted(counts, SPLIT_EVENTS),
-      ...uncounted(faults, ['crash-at-a-moment']),
+    marks: [
+      'rerouted-after-split',
+      'split-child-opened-empty',
+      'split-cut-reached-unready',
+      'split-reply-in-old-session',
+      'split-request-early',
+      'split-request-outdated',
     ],
+    counts: [
+      ...['plan', 'commit', 'cut', 'start', 'finish'].map((step) => `crashes at a split's ${step}`),
+      'scans continued in heirs',
+    ],
+    faults: ['crash-at-a-moment'],
   },
   {
     scenarios: ['chaos-splits-coordination'],
     seeds: 1,
-    missing: ({ marks }) => uncounted(marks, SPLIT_COORDINATION_MARKS),
+    marks: ['split-history-of-heir', 'split-lease-copied', 'split-watch-ended'],
   },
   {
     scenarios: ['ended-splits'],
     seeds: 1,
-    missing: ({ counts }) =>
-      uncounted(counts, ['splits cancelled', 'splits ended by a full disk', 'splits ended by healing']),
+    counts: ['splits cancelled', 'splits ended by a full disk', 'splits ended by healing'],
   },
   { scenarios: ['replayed-splits', 'recover-split'], seeds: 3 },
   { scenarios: ['host-loss'], seeds: 2 },

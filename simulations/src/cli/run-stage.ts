@@ -5,6 +5,7 @@
  */
 import type { Scenario } from '../run/run.ts';
 import type { Stage } from './coverage-plan.ts';
+import { missingIn } from './coverage-plan.ts';
 import { count, duration, several } from './figures.ts';
 import { plannedTasks } from './plan.ts';
 import { RunLog } from './run-log.ts';
@@ -19,7 +20,7 @@ const RUNS_MAX = 600;
 /** Returns whether every run passed and every requirement is met. */
 export async function runStage(stage: Stage, known: readonly Scenario[], surroundings: Surroundings): Promise<boolean> {
   const { lanes, interrupted, output, commit } = surroundings;
-  const { firstSeed = 1, seeds, overrides = {}, operationsMin = 0, missing = () => [] } = stage;
+  const { firstSeed = 1, seeds, overrides = {}, operationsMin = 0 } = stage;
   const scenarios = stage.scenarios.map((name) => scenarioNamed(name, known));
   const log = new RunLog({ scenarios, commit, wanted: scenarios.length * seeds, output });
   const { tally } = log;
@@ -43,7 +44,7 @@ export async function runStage(stage: Stage, known: readonly Scenario[], surroun
   await runSeeds(seeds, stage.repeatPercent ?? 1);
   const { operations } = totalOf(tally);
   const seedsPerRound = Math.ceil(RUNS_PER_ROUND_MIN / scenarios.length);
-  while (missing(tally).length > 0 && mayGoOn()) await runSeeds(seedsPerRound, 0);
+  while (missingIn(tally, stage).length > 0 && mayGoOn()) await runSeeds(seedsPerRound, 0);
   output.progress.end();
 
   const { runs, passed } = totalOf(tally);
@@ -54,7 +55,7 @@ export async function runStage(stage: Stage, known: readonly Scenario[], surroun
   const figures = `${count(passed)} of ${several(runs, 'run')} passed, ${duration(log.elapsedMs)}`;
   output.print([`${name}; seeds ${firstSeed} to ${nextSeed - 1}: ${figures}`]);
   if (interrupted.aborted) return false;
-  const problems = missing(tally).map((what) => `never reached: ${what}`);
+  const problems = missingIn(tally, stage).map((what) => `never reached: ${what}`);
   if (operations < operationsMin)
     problems.push(`${several(operations, 'operation')} checked, ${count(operationsMin)} required`);
   output.print(problems.map((problem) => `FAILED: ${problem}`));

@@ -1,11 +1,10 @@
 import { expect, it } from 'vitest';
 import type { Stage } from '../../src/cli/coverage-plan.ts';
 import { runStage } from '../../src/cli/run-stage.ts';
-import { marksNeverHit } from '../../src/cli/tally.ts';
 import type { Outcome, Task } from '../../src/cli/task.ts';
 import { KeptOutput, outcomeOf, scenarioNamed } from './outcomes.ts';
 
-const stage: Stage = { scenarios: ['chaos-3'], seeds: 4, missing: marksNeverHit };
+const stage: Stage = { scenarios: ['chaos-3'], seeds: 4, allMarksBut: [] };
 const hitBy = (lucky: number) => (seed: number) => ({ marks: { rare: Number(seed === lucky) } });
 
 async function staged(changes: Partial<Stage>, outcome: (seed: number) => Partial<Outcome>) {
@@ -30,6 +29,11 @@ it('runs further seeds in whole rounds until every mark is hit', async () => {
 
 it('fails at its seed limit and names the mark that was never hit', async () => {
   expect(await staged({}, hitBy(601))).toEqual({ passed: false, runs: 600, failures: ['FAILED: never reached: rare'] });
+});
+
+it.each(['marks', 'counts', 'faults'])('runs further seeds until the required %s occur', async (kind) => {
+  const outcome = (seed: number) => ({ marks: {}, [kind]: { rare: Number(seed === 9) } });
+  expect(await staged({ allMarksBut: ['rare'], [kind]: ['rare'] }, outcome)).toMatchObject({ passed: true, runs: 10 });
 });
 
 it('fails if one of the additional seeds fails', async () => {
