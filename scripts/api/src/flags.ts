@@ -1,23 +1,9 @@
 /**
  * Lists commands and flags: those of programs from their help, those of the client from its command table.
  */
+import { commandTable, commonFlags } from '../../../packages/cli/dist/command-table.js';
 import type { Program } from './program.ts';
 import { run, runForErrors } from './program.ts';
-
-interface Flag {
-  readonly name: string;
-}
-
-/** The part of packages/cli/src/command-table.ts that the check reads. */
-export interface ClientCommands {
-  readonly commonFlags: readonly Flag[];
-  readonly commandTable: readonly {
-    readonly name: string;
-    readonly aliases: readonly string[];
-    readonly flags: readonly Flag[];
-    readonly example: string;
-  }[];
-}
 
 /** An option at the start of a line; wrapped descriptions are indented further. */
 const OPTION = /^ {1,8}(--?\w[\w-]*(?:, --?\w[\w-]*)*)/gm;
@@ -51,7 +37,7 @@ function subcommandsIn(help: string, command: string): Set<string> {
   return new Set([...spelledOut, ...section.matchAll(/^ {2}([a-z][\w-]*)/gm)].map(([, word = '']) => word));
 }
 
-export function* listClientFlags({ commandTable, commonFlags }: ClientCommands): Iterable<string> {
+export function* listClientFlags(): Iterable<string> {
   for (const { name, aliases, flags } of commandTable) {
     for (const word of [name, ...aliases]) yield `kvorum client ${word}`;
     for (const flag of [...flags, ...commonFlags]) yield `kvorum client ${name} ${flag.name}`;

@@ -4,9 +4,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { listExports } from './exports.ts';
-import type { ClientCommands } from './flags.ts';
 import { listClientFlags, listFlags } from './flags.ts';
 import { checkList } from './list.ts';
 import { listOutputs } from './outputs.ts';
@@ -28,12 +27,10 @@ async function check(scratch: string, update: boolean): Promise<string[]> {
   const { entryPoints, programs } = readWorkspace(root);
   const kvorum = programs.get('kvorum');
   if (kvorum === undefined) return ['removed: the program kvorum'];
-  const commandTable = pathToFileURL(path.join(root, 'packages/cli/dist/command-table.js'));
-  const commands = (await import(commandTable.href)) as ClientCommands;
   const flags = [...programs].flatMap(([name, script]) => [...listFlags(name, { script, cwd: scratch })]);
   const problems = [
-    ...checkList(api('flags.txt'), [...flags, ...listClientFlags(commands)], update),
-    ...checkList(api('outputs.txt'), await listOutputs({ script: kvorum, cwd: scratch }, commands), update),
+    ...checkList(api('flags.txt'), [...flags, ...listClientFlags()], update),
+    ...checkList(api('outputs.txt'), await listOutputs({ script: kvorum, cwd: scratch }), update),
     ...checkList(api('exports.txt'), listExports(entryPoints), update),
     ...staleReferencePages(root).map(({ file }) => `out of date: ${file}; run "npm run docs"`),
   ];

@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import type { ClientCommands } from './flags.ts';
+import { commandTable } from '../../../packages/cli/dist/command-table.js';
 import type { OpenApiDocument } from './openapi.ts';
 import { listOperations } from './openapi.ts';
 import type { Program } from './program.ts';
@@ -46,7 +46,7 @@ node n9
 /** Their examples print no JSON, end the script, run a program, or run until they are stopped. */
 const NOT_RUN = ['help', 'exit', 'watch', 'lock', 'elect'];
 
-export async function listOutputs(kvorum: Program, { commandTable }: ClientCommands): Promise<string[]> {
+export async function listOutputs(kvorum: Program): Promise<string[]> {
   // A group reports its leases only while it has one, so the lease must outlast the server.
   const examples = commandTable
     .filter(({ name }) => !NOT_RUN.includes(name))

@@ -2,10 +2,16 @@
  * Generates the reference pages for flags, limits, errors, metrics and Redis commands from the built product.
  */
 import { existsSync, readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import path from 'node:path';
 import * as common from '@kvorum/common';
 import * as internal from '@kvorum/common/internal';
+import type { CommandSpec } from '../../../../packages/cli/dist/arguments/command-spec.js';
+import { usageOf } from '../../../../packages/cli/dist/arguments/command-spec.js';
+import { commandTable } from '../../../../packages/cli/dist/command-table.js';
+import { ALTERNATIVES } from '../../../../packages/redis/dist/commands/alternatives.js';
+import { commandGroups } from '../../../../packages/redis/dist/session/table.js';
+import * as shares from '../../../../packages/server/dist/config/memory-shares.js';
+import { configOption, serverOptions, variableOf } from '../../../../packages/server/dist/config/options.js';
 import { run } from '../program.ts';
 import { docComments } from './doc-comments.ts';
 
@@ -106,7 +112,7 @@ function flags(root: string): string[] {
   const sections = [...helps].flatMap(([command, help]) => {
     const parentHelp = helps.get(command.split(' ').slice(0, -1).join(' '));
     const section = [`## kvorum ${command}`, textBlock(withoutInherited(help, parentHelp))];
-    return command === 'client' ? [...section, ...clientCommands(root)] : section;
+    return command === 'client' ? [...section, ...clientCommands()] : section;
   });
   return [
     '# Commands and flags',
@@ -115,7 +121,7 @@ function flags(root: string): string[] {
     ...sections,
     '## Server variables and keys',
     '[Deployment](../operations/deployment.md#configuration) explains how flags, variables and the configuration file combine.',
-    optionNames(root),
+    optionNames(),
   ];
 }
 
@@ -128,19 +134,8 @@ function withoutInherited(help: string, parentHelp = ''): string {
     .join('\n\n');
 }
 
-/** The part of a `CommandSpec` of packages/cli that the reference reads. */
-interface ClientCommand {
-  readonly name: string;
-  readonly summary: string;
-  readonly flags: readonly { readonly name: string; readonly value?: string; readonly summary: string }[];
-  readonly example: string;
-}
-
-function clientCommands(root: string): string[] {
-  const load = (file: string): unknown => createRequire(import.meta.url)(path.resolve(root, 'packages/cli/dist', file));
-  const { commandTable } = load('command-table.js') as { commandTable: readonly ClientCommand[] };
-  const { usageOf } = load('arguments/command-spec.js') as { usageOf: (command: ClientCommand) => string };
-  const describe = (command: ClientCommand): string => {
+function clientCommands(): string[] {
+  const describe = (command: CommandSpec): string => {
     const flagLines = command.flags.flatMap(({ name, value, summary }) => [
       value === undefined ? `  ${name}` : `  ${name} ${value}`,
       `      ${summary}`,
@@ -157,16 +152,7 @@ function textBlock(text: string): string {
   return `\`\`\`text\n${text}\n\`\`\``;
 }
 
-/** The part of packages/server/src/config/options.ts that the reference reads. */
-interface OptionTable {
-  readonly serverOptions: readonly { readonly name: string; readonly kind: string }[];
-  readonly configOption: object;
-  readonly variableOf: (option: object) => string;
-}
-
-function optionNames(root: string): string {
-  const file = path.resolve(root, 'packages/server/dist/config/options.js');
-  const { serverOptions, configOption, variableOf } = createRequire(import.meta.url)(file) as OptionTable;
+function optionNames(): string {
   const types: Readonly<Record<string, string>> = { text: 'string', switch: 'boolean', repeated: 'list' };
   const rows = serverOptions.map((option) => [
     `\`--${option.name}\``,
@@ -177,17 +163,7 @@ function optionNames(root: string): string {
   return table(['Flag', 'Variable', 'Key in the file', 'Type'], rows);
 }
 
-/** The part of packages/server/src/config/memory-shares.ts that the reference reads. */
-interface MemoryShares {
-  readonly MEMORY_BYTES_DEFAULT: number;
-  readonly MEMORY_BYTES_MIN: number;
-  readonly limitsWithin: (budgetBytes: number) => Partial<common.Limits>;
-  readonly connectionsWithin: (budgetBytes: number) => number;
-}
-
-function serverLimits(root: string, describe: (name: string) => string): string[] {
-  const file = path.resolve(root, 'packages/server/dist/config/memory-shares.js');
-  const shares = createRequire(import.meta.url)(file) as MemoryShares;
+function serverLimits(describe: (name: string) => string): string[] {
   const limitsAt = (budgetBytes: number): common.Limits => ({
     ...common.defaultLimits,
     ...shares.limitsWithin(budgetBytes),
@@ -216,7 +192,7 @@ function limits(root: string): string[] {
   return [
     '# Limits',
     '## Server',
-    ...serverLimits(root, describe),
+    ...serverLimits(describe),
     '## Formats',
     'These are fixed, because clients, servers and data directories must agree on them.',
     constants(FORMAT_LIMITS),
@@ -279,16 +255,7 @@ function metrics(): string[] {
   ];
 }
 
-/** The part of packages/redis/src/session/table.ts that the reference reads. */
-interface RedisTable {
-  readonly commandGroups: Readonly<
-    Record<string, Readonly<Record<string, { readonly subcommands?: readonly string[] }>>>
-  >;
-}
-
-function redisCommands(root: string): string[] {
-  const file = path.resolve(root, 'packages/redis/dist/session/table.js');
-  const { commandGroups } = createRequire(import.meta.url)(file) as RedisTable;
+function redisCommands(): string[] {
   const rows = Object.entries(commandGroups).map(([group, commands]) => [
     group,
     Object.entries(commands)
@@ -303,14 +270,7 @@ function redisCommands(root: string): string[] {
   ];
 }
 
-/** The part of packages/redis/src/commands/alternatives.ts that the reference reads. */
-interface RedisAlternatives {
-  readonly ALTERNATIVES: readonly (readonly [commands: string, advice: string])[];
-}
-
-function missingRedisCommands(root: string): string[] {
-  const file = path.resolve(root, 'packages/redis/dist/commands/alternatives.js');
-  const { ALTERNATIVES } = createRequire(import.meta.url)(file) as RedisAlternatives;
+function missingRedisCommands(): string[] {
   const rows = ALTERNATIVES.map(([commands, advice]) => [commands, advice.replaceAll('"', '`')]);
   return [
     '# Missing Redis commands',
