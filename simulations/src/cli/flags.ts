@@ -6,7 +6,6 @@ import { protocols } from '@kvorum/server/core';
 import type { RunOptions, Scenario } from '../run/run.ts';
 import { invocation } from './bundled.ts';
 import type { PictureFiles } from './pictures.ts';
-import type { Branch } from '../world/random-stream.ts';
 import type { FirstSeed } from './flag-values.ts';
 import {
   branchList,
@@ -23,61 +22,43 @@ import {
   wholeSeconds,
 } from './flag-values.ts';
 
-export interface Flags {
-  readonly list: boolean;
+/** The flags that need no further reading. */
+interface Settings extends PictureFiles {
+  readonly list?: boolean;
   /** The playground's link, which replaces the scenarios. */
-  readonly link: string | undefined;
+  readonly link?: string;
+  readonly seeds: number;
+  /** `reached` reports the runs' coverage, and `steer` also guides the search by it. */
+  readonly reached?: boolean;
+  readonly steer?: boolean;
+  readonly trace?: boolean;
+  readonly shrink?: boolean;
+  readonly jobs: number;
+  /** The percentage of the runs that are repeated. */
+  readonly repeat: number;
+  readonly requireMarks?: boolean;
+  /** The marks that are exempt from `requireMarks`. */
+  readonly rareMarks?: readonly string[];
+  /** The minimum number of checked operations over all runs. */
+  readonly requireOperations?: number;
+  /** Events that some run must have counted. */
+  readonly requireCounts?: readonly string[];
+}
+
+export interface Flags extends Settings {
   readonly chosen: readonly Scenario[];
   /** A sentence for each scenario that is skipped because it does not apply to the protocol. */
   readonly unsuited: readonly string[];
   readonly seed: number;
   /** The commit from which the first seed was derived. Undefined if the seed was given as a number. */
   readonly seedOf: string | undefined;
-  readonly seeds: number;
   /** Overrides the scenarios' options. */
   readonly overrides: Partial<Omit<RunOptions, 'seed'>>;
-  /** `reached` reports the runs' coverage, and `steer` also guides the search by it. */
-  readonly reached: boolean;
-  readonly steer: boolean;
-  readonly trace: boolean;
-  readonly shrink: boolean;
-  readonly jobs: number;
-  readonly repeatPercent: number;
-  readonly requireMarks: boolean;
-  /** The marks that are exempt from `requireMarks`. */
-  readonly rareMarks: readonly string[];
-  /** The minimum number of checked operations over all runs. */
-  readonly requireOperations: number;
-  /** Events that some run must have counted. */
-  readonly requireCounts: readonly string[];
-  readonly pictures: PictureFiles;
 }
 
-interface Parsed {
-  readonly list?: true;
-  readonly link?: string;
+interface Parsed extends Settings, Partial<Omit<RunOptions, 'seed'>> {
   readonly scenario?: Scenario[];
   readonly seed: FirstSeed;
-  readonly seeds: number;
-  readonly seconds?: number;
-  readonly nodes?: number;
-  readonly protocol?: string;
-  readonly clients?: number;
-  readonly operations?: number;
-  readonly without?: number[];
-  readonly branches?: Branch[];
-  readonly reached?: true;
-  readonly steer?: true;
-  readonly trace?: true;
-  readonly shrink?: true;
-  readonly jobs: number;
-  readonly repeat: number;
-  readonly requireMarks?: true;
-  readonly rareMarks?: string[];
-  readonly requireOperations?: number;
-  readonly requireCounts?: string[];
-  readonly report?: string;
-  readonly shiviz?: string;
 }
 
 /** Random streams take seeds of 32 bits, so larger seeds would repeat runs. */
@@ -168,8 +149,8 @@ export function readFlags(command: Command, argv: readonly string[], scenarios: 
   refuseArguments(command);
   const problem = parsed.link === undefined ? contradiction(parsed) : besideLink(command);
   if (problem !== undefined) command.error(`error: ${problem}`);
-  const { seconds, nodes, protocol, clients, operations, without, branches } = parsed;
-  const named = parsed.scenario ?? scenarios.filter(({ onDemand }) => onDemand !== true);
+  const { scenario: given, seed, seconds, nodes, protocol, clients, operations, without, branches, ...rest } = parsed;
+  const named = given ?? scenarios.filter(({ onDemand }) => onDemand !== true);
   const whyNot = (scenario: Scenario): string | undefined => {
     const chosen = protocols.get(protocol ?? '');
     return chosen && scenario.unsuited?.(chosen);
@@ -179,35 +160,10 @@ export function readFlags(command: Command, argv: readonly string[], scenarios: 
     .filter((scenario) => !chosen.includes(scenario))
     .map((scenario) => `${scenario.name} does not apply to ${protocol}: ${whyNot(scenario)}`);
   if (chosen.length === 0) command.error(`error: ${unsuited.join('; ')}`);
-  return {
-    list: parsed.list === true,
-    link: parsed.link,
-    chosen,
-    unsuited,
-    seed: parsed.seed.seed,
-    seedOf: parsed.seed.commit,
-    seeds: parsed.seeds,
-    overrides: {
-      ...(seconds === undefined ? {} : { seconds }),
-      ...(nodes === undefined ? {} : { nodes }),
-      ...(protocol === undefined ? {} : { protocol }),
-      ...(clients === undefined ? {} : { clients }),
-      ...(operations === undefined ? {} : { operations }),
-      ...(without === undefined ? {} : { without }),
-      ...(branches === undefined ? {} : { branches }),
-    },
-    reached: parsed.reached === true || parsed.steer === true,
-    steer: parsed.steer === true,
-    trace: parsed.trace === true,
-    shrink: parsed.shrink === true,
-    jobs: parsed.jobs,
-    repeatPercent: parsed.repeat,
-    requireMarks: parsed.requireMarks === true,
-    rareMarks: parsed.rareMarks ?? [],
-    requireOperations: parsed.requireOperations ?? 0,
-    requireCounts: parsed.requireCounts ?? [],
-    pictures: { report: parsed.report, shiviz: parsed.shiviz },
-  };
+  const options = Object.entries({ seconds, nodes, protocol, clients, operations, without, branches });
+  const overrides = Object.fromEntries(options.filter(([, value]) => value !== undefined));
+  const reached = rest.reached === true || rest.steer === true;
+  return { ...rest, chosen, unsuited, seed: seed.seed, seedOf: seed.commit, overrides, reached };
 }
 
 function besideLink(command: Command): string | undefined {

@@ -14,7 +14,7 @@ export interface Extras {
   readonly repeatPercent: number;
   readonly detailed: boolean;
   /** Whether the runs record their coverage. */
-  readonly reached?: boolean;
+  readonly reached?: boolean | undefined;
 }
 
 export function* plannedTasks(

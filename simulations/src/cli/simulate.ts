@@ -50,8 +50,8 @@ export async function simulate(flags: Flags, surroundings: Surroundings): Promis
   if (flags.unsuited.length > 0) output.print(flags.unsuited);
   const steering = flags.steer ? new Steering(batches) : undefined;
   const reach = new Reach();
-  const extras = { repeatPercent: flags.repeatPercent, detailed: flags.trace, reached: flags.reached };
-  const tasks = steering?.tasks(flags.repeatPercent) ?? plannedTasks(batches, extras);
+  const extras = { repeatPercent: flags.repeat, detailed: flags.trace === true, reached: flags.reached };
+  const tasks = steering?.tasks(flags.repeat) ?? plannedTasks(batches, extras);
   await runTasks(tasks, lanes, AbortSignal.any([interrupted, enough.signal]), (task, outcome) => {
     if (flags.trace) output.print(outcome.trace);
     log.add(task, outcome);
@@ -80,7 +80,8 @@ export async function simulate(flags: Flags, surroundings: Surroundings): Promis
 }
 
 /** The unmet requirements on all runs together. */
-function shortcomings({ requireMarks, rareMarks, requireOperations, requireCounts }: Flags, tally: Tally): string[] {
+function shortcomings(flags: Flags, tally: Tally): string[] {
+  const { requireMarks, rareMarks = [], requireOperations = 0, requireCounts = [] } = flags;
   const missed = requireMarks ? marksNeverHit(tally).filter((name) => !rareMarks.includes(name)) : [];
   const { operations } = totalOf(tally);
   return [
@@ -105,11 +106,10 @@ function withoutText(without: readonly number[], { numberedFaults }: Outcome): s
  * Writes the requested report and log. Returns false if a file could not be written, or shows a different run from the
  * one that was checked.
  */
-function draw({ chosen, pictures }: Flags, { output, commit }: Surroundings, task: Task, outcome: Outcome): boolean {
-  const files = Object.values(pictures).filter((file) => file !== undefined);
-  const [scenario] = chosen;
-  if (files.length === 0 || scenario === undefined) return true;
-  const { traceHash, written, problems } = writePictures(scenario, task.options, commit, pictures);
+function draw(flags: Flags, { output, commit }: Surroundings, task: Task, outcome: Outcome): boolean {
+  const [scenario] = flags.chosen;
+  if ((flags.report ?? flags.shiviz) === undefined || scenario === undefined) return true;
+  const { traceHash, written, problems } = writePictures(scenario, task.options, commit, flags);
   output.print([...written.map((file) => `wrote ${file}`), ...problems.map((problem) => `FAILED: ${problem}`)]);
   if (traceHash === outcome.traceHash) return problems.length === 0;
   output.print([`FAILED: the report shows a different run, with the trace hash ${traceHash}`]);

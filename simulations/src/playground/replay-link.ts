@@ -13,7 +13,7 @@ import { replay } from './replay.ts';
 const VERDICTS = { linearizable: 'linearizable', violation: 'not linearizable', unknown: 'too complex for a verdict' };
 
 /** Returns the exit status. */
-export function replayLink(link: string, { trace: withTrace, pictures }: Flags, output: Output): number {
+export function replayLink(link: string, { trace: withTrace, report, shiviz }: Flags, output: Output): number {
   let run;
   try {
     run = readLink(link);
@@ -34,7 +34,7 @@ export function replayLink(link: string, { trace: withTrace, pictures }: Flags, 
     }));
     const own = (file: string | undefined) => file && (index === 0 ? file : withSuffix(file, plan.protocol));
     const command = `${invocation('simulate')} --link '${writeLink(run, run.release)}'`;
-    const files = { report: own(pictures.report), shiviz: own(pictures.shiviz) };
+    const files = { report: own(report), shiviz: own(shiviz) };
     const { written, problems } = writeRecording({ ...recording, replay: command, verdicts: judged }, files);
     output.print([
       `${plan.protocol}, ${plan.nodes} nodes, seed ${plan.seed}`,

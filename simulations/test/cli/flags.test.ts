@@ -28,23 +28,14 @@ function flags(line: string): Flags {
 describe('simulate', () => {
   it('runs seed 1 of every scenario, on one process, unless told otherwise', () => {
     expect(flags('')).toEqual({
-      list: false,
       chosen: scenarios,
       unsuited: [],
       seed: 1,
       seeds: 1,
       overrides: {},
-      trace: false,
-      shrink: false,
       jobs: 1,
-      repeatPercent: 1,
+      repeat: 1,
       reached: false,
-      steer: false,
-      requireMarks: false,
-      rareMarks: [],
-      requireOperations: 0,
-      requireCounts: [],
-      pictures: {},
     });
   });
 
@@ -70,7 +61,7 @@ describe('simulate', () => {
     expect(flags('--seeds 100 --jobs 4 --repeat 2.5 --require-marks --require-operations 5000')).toMatchObject({
       seeds: 100,
       jobs: 4,
-      repeatPercent: 2.5,
+      repeat: 2.5,
       requireMarks: true,
       requireOperations: 5000,
     });
@@ -110,7 +101,7 @@ describe('simulate', () => {
     const folder = mkdtempSync(join(tmpdir(), 'flags-'));
     try {
       const report = join(folder, 'run.html');
-      expect(flags(`--scenario chaos-3 --report ${report}`).pictures.report).toBe(report);
+      expect(flags(`--scenario chaos-3 --report ${report}`).report).toBe(report);
       const none = join(folder, 'none');
       const lost = join(none, 'run.log');
       const problem = `There is no directory ${none}: make it first.`;

@@ -22,14 +22,13 @@ const flags: Flags = {
   trace: false,
   shrink: false,
   jobs: 1,
-  repeatPercent: 10,
+  repeat: 10,
   reached: false,
   steer: false,
   requireMarks: false,
   rareMarks: [],
   requireOperations: 0,
   requireCounts: [],
-  pictures: {},
 };
 
 async function simulated(
@@ -138,7 +137,7 @@ describe('simulate', () => {
 
   it('fails and names a report file that it cannot write, but still prints the summary', async () => {
     const report = tmpdir();
-    const { status, text } = await simulated({ seeds: 1, pictures: { report } }, ({ options }) =>
+    const { status, text } = await simulated({ seeds: 1, report }, ({ options }) =>
       outcomeOf({ traceHash: runScenario(scenarioNamed('chaos-3'), options).traceHash }),
     );
     expect(status).toBe(1);
