@@ -22,6 +22,7 @@ import type {
   StateMachineFactory,
   Traits,
 } from '../../packages/server/src/core/index.ts';
+import { adapt } from '../../packages/server/src/core/lab/adapter.ts';
 import type { ReplicaHost } from '../../packages/server/src/core/replication/group-replica.ts';
 import { GroupReplica } from '../../packages/server/src/core/replication/group-replica.ts';
 import { KeyValueMachine } from '../../packages/server/src/core/state/key-value-machine.ts';
@@ -175,7 +176,7 @@ export function scriptedReplica(
 ): { readonly replica: GroupReplica; readonly script: ScriptedReplica } {
   const protocol = new ScriptedProtocol();
   const nothing = (): void => undefined;
-  const replica = new GroupReplica(protocol, seatOf(group), {
+  const replica = new GroupReplica(adapt(protocol), seatOf(group), {
     wake: nothing,
     onEvent: nothing,
     ...host,

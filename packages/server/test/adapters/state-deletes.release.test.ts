@@ -38,6 +38,7 @@ const applied: AppliedState = {
   snapshotProof: () => proof,
   entryOf: ({ key, value }) => ({ key, version: 1, value }),
   checkSnapshotRecord: () => undefined,
+  canInstall: () => true,
   beginReplacement: () => true,
 };
 
@@ -112,7 +113,6 @@ describe('with 8 MiB of deleted values around two keys', () => {
       const host = {
         send: (_: number, message: PeerMessage) => void messages.push(message),
         applied: () => applied,
-        logState: () => undefined,
         othersOf: () => [2],
         incarnationOf: () => 1,
         isAlive: () => true,

@@ -94,7 +94,7 @@ export class RecordedCluster {
     const before = stateLines(state, this.#keys, this.#nodes.layout);
     const replies = apply();
     const after = stateLines(state, this.#keys, this.#nodes.layout);
-    const node = this.#findNode(group, ({ logState }) => logState.coordination === state.coordination);
+    const node = this.#findNode(group, ({ applied }) => applied.coordination === state.coordination);
     const commands = decodeBatch(payload).commands.flatMap((logged) =>
       logged.type === 'execute' ? decodeCommands(logged.commands) : [],
     );

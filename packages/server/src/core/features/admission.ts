@@ -41,9 +41,9 @@ function stagesOf(host: FeatureHost, { transactions, memory, disk, quotas }: Gua
   return [
     // 1. A split refuses an early write. An outdated one skips the other stages, because it will not be executed.
     {
-      isNeeded: ({ replica, request }) => replica.cuts?.concerns(request) === true,
+      isNeeded: ({ replica, request }) => replica.cuts.concerns(request),
       take: ({ replica, request, waiter, type }, next) => {
-        const verdict = replica.cuts?.judge(request, type);
+        const verdict = replica.cuts.judge(request, type);
         if (verdict === undefined) next(request, waiter);
         else if (verdict === 'outdated') replica.submit(request, waiter);
         else waiter.reply(refusal(verdict.code, verdict.message));

@@ -87,7 +87,7 @@ export class Features {
   onApplied(group: GroupId): void {
     this.watches.onApplied(group);
     for (const listener of this.#host.applyListeners) listener.onApplied(group);
-    const tables = this.#host.replicas.get(group)?.logState?.coordination;
+    const tables = this.#host.replicas.get(group)?.applied.coordination;
     if (tables?.isPlain === false) this.indexes.wake(group);
   }
 

@@ -128,21 +128,20 @@ export class Flusher {
   /** Compacts each log now instead of after its next flush, and at least up to `dropsBelow` if that is possible. */
   trimLogs(dropsBelow: (group: GroupId) => number = () => 0): void {
     for (const [group, replica] of this.#host.replicas)
-      if (replica.applied !== undefined)
-        replica.input({ type: 'flushed', retainFrom: this.#host.retainFrom(group), dropsBelow: dropsBelow(group) });
+      replica.input({ type: 'flushed', retainFrom: this.#host.retainFrom(group), dropsBelow: dropsBelow(group) });
   }
 
   onApplied(group: GroupId): void {
     this.#active.add(group);
     this.#beginInterval();
-    const isOutdated = this.#host.replicas.get(group)?.applied?.isStoredOutdated === true;
+    const isOutdated = this.#host.replicas.get(group)?.applied.isStoredOutdated === true;
     if (isOutdated || this.#costOf(group) > this.#worthBytes) this.#add(group);
     this.#count(group);
     if (this.#allCost > this.#nodeBytes && !this.#isBusy) this.#addLargest();
   }
 
   #count(group: GroupId): void {
-    const bytes = this.#host.replicas.get(group)?.applied?.unflushedBytes ?? 0;
+    const bytes = this.#host.replicas.get(group)?.applied.unflushedBytes ?? 0;
     const cost = this.#costOf(group);
     this.#allBytes += bytes - (this.#bytes[group] ?? 0);
     this.#allCost += cost - (this.#costs[group] ?? 0);
@@ -160,7 +159,7 @@ export class Flusher {
    * apply, because clients wait for that.
    */
   #addLargest(): void {
-    if ([...this.#host.replicas.values()].some(({ applied }) => applied?.isBehind === true)) return;
+    if ([...this.#host.replicas.values()].some(({ applied }) => applied.isBehind)) return;
     for (const group of this.#bytes.keys()) this.#count(group);
     let bytes = 0;
     for (const group of this.#unflushed().sort((a, b) => this.#costOf(b) - this.#costOf(a))) {
@@ -190,7 +189,7 @@ export class Flusher {
    * replica is closed, its state is being replaced, or `isVoid` returns true. Calls must not overlap.
    */
   runBetweenFlushes(replica: GroupReplica, steps: FlushSteps, isVoid: () => boolean, done: () => void): void {
-    const isValid = (): boolean => this.#isOpen(replica) && replica.applied?.isBeingReplaced !== true && !isVoid();
+    const isValid = (): boolean => this.#isOpen(replica) && !replica.applied.isBeingReplaced && !isVoid();
     const end = (): void => {
       this.#isInInterlude = false;
       this.#writingSinceMs = undefined;
@@ -211,15 +210,13 @@ export class Flusher {
   }
 
   #unflushed(): GroupId[] {
-    return [...this.#host.replicas.values()]
-      .filter(({ applied }) => applied?.hasUnflushed === true)
-      .map(({ group }) => group);
+    return [...this.#host.replicas.values()].filter(({ applied }) => applied.hasUnflushed).map(({ group }) => group);
   }
 
   #costOf(group: GroupId): number {
     const replica = this.#host.replicas.get(group);
-    const unflushedBytes = replica?.applied?.unflushedBytes ?? 0;
-    const historyBytes = replica?.logState?.coordination?.history.table.unflushedBytes ?? 0;
+    const unflushedBytes = replica?.applied.unflushedBytes ?? 0;
+    const historyBytes = replica?.applied.coordination?.history.table.unflushedBytes ?? 0;
     return Math.max(unflushedBytes - historyBytes, unflushedBytes >> 1);
   }
 
@@ -247,7 +244,7 @@ export class Flusher {
 
   #isWorthIdleFlush(group: GroupId, isNodeIdle: boolean): boolean {
     if (this.#costOf(group) >= FEW_SHARE * this.#worthBytes) return true;
-    return isNodeIdle && this.#host.replicas.get(group)?.hasNearDeadline !== true;
+    return isNodeIdle && this.#host.replicas.get(group)?.core.hasNearDeadline !== true;
   }
 
   /**
@@ -287,9 +284,9 @@ export class Flusher {
       const replica = this.#host.replicas.get(group);
       // Shadows get a copy of the flush, in memory and on disk.
       const copies = this.#storage.shadowNote?.(group) === undefined ? 1 : 2;
-      const unflushedBytes = replica?.applied?.unflushedBytes ?? 0;
+      const unflushedBytes = replica?.applied.unflushedBytes ?? 0;
       this.#writingBytes += copies * unflushedBytes;
-      const flush = replica?.applied?.startFlush();
+      const flush = replica?.applied.startFlush();
       this.#count(group);
       if (replica !== undefined && flush !== undefined)
         started.push({ replica, flush: this.#host.mirror?.(replica, flush, unflushedBytes) ?? flush });

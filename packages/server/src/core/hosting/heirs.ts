@@ -69,7 +69,7 @@ export class Heirs {
    * replica snapshot nor leads.
    */
   isHeldUp({ group, cuts }: GroupReplica, receiver: { isAwaited(group: GroupId): boolean }): boolean {
-    if (cuts?.isWaiting === true) return true;
+    if (cuts.isWaiting) return true;
     return this.#overtaken.has(group) && this.#lackingChildrenOf(group).some((child) => receiver.isAwaited(child));
   }
 

@@ -291,7 +291,7 @@ export class ReplicaSet {
 
   #closeIfEmpty(group: GroupId): void {
     const replica = this.#replicas.get(group);
-    if (replica === undefined || replica.applied?.isBeingReplaced === true || this.#hasData(group)) return;
+    if (replica === undefined || replica.applied.isBeingReplaced || this.#hasData(group)) return;
     this.#close(group);
     this.#closed.delete(group);
   }

@@ -25,8 +25,8 @@ export class SharedTicks {
     const nowMs = this.#host.clock.monotonicMs();
     const soonMs = nowMs + LOOK_AHEAD_ROUNDS * this.#host.heartbeatDelayMs();
     const led = [...this.#host.replicas.values()].filter((replica) => replica.serves);
-    if (!led.some((replica) => replica.tickNeed(soonMs) === 'due')) return;
-    const ticking = led.filter((replica) => replica.tickNeed(nowMs) !== 'none');
-    if (ticking.length > 1) for (const replica of ticking) replica.tickEarly();
+    if (!led.some(({ core }) => core.tickNeed(soonMs) === 'due')) return;
+    const ticking = led.filter(({ core }) => core.tickNeed(nowMs) !== 'none');
+    if (ticking.length > 1) for (const { core } of ticking) core.tickEarly();
   }
 }

@@ -44,7 +44,7 @@ export class DirectReads {
     if (groups === undefined) return undefined;
     const group = groupOfKey(groups.layout, key);
     const replica = groups.replicas.get(group);
-    if (replica?.serves !== true || replica.logState === undefined) return undefined;
+    if (replica?.serves !== true) return undefined;
     const splits = splitsOf(groups.layout);
     if (replica.splits !== splits) return undefined;
     const request: GroupRequest = { type: 'read', group, splits, query: { type: 'get', key } };
@@ -52,11 +52,11 @@ export class DirectReads {
     if (groups.router.check(request) !== undefined) return undefined;
     // A commit record proves the commit, even at a follower of the intent's home.
     const decisionOf: DecisionLookUp = ({ home, revision }) =>
-      groups.replicas.get(home)?.logState?.coordination?.decisions.recordOf({ group, revision })?.decidedAt;
-    const answer = replica.readDirectly(key, decisionOf);
+      groups.replicas.get(home)?.applied.coordination?.decisions.recordOf({ group, revision })?.decidedAt;
+    const answer = replica.core.directReader.read(key, decisionOf);
     if (answer === undefined) return undefined;
     const { found, removedVersionMax, decidedAt } = answer;
-    const served = { node: groups.self, ballot: replica.term.number, revision: replica.logState.revision };
+    const served = { node: groups.self, ballot: replica.term.number, revision: replica.applied.revision };
     const latestRevision = Math.max(served.revision, decidedAt ?? 0);
     return { key, found, group, served, removedVersionMax, isFromIntent: decidedAt !== undefined, latestRevision };
   }

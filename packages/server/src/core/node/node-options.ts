@@ -5,6 +5,7 @@ import type { Address, Credential, Dialer, Digest, GroupId, Layout, Metrics, Nod
 import type { ClientFilter, ClientList, NodeStatus } from '@kvorum/common/internal';
 import type { HostPorts } from './member/host-options.ts';
 import type { FormationOptions } from '../cluster/membership/formation.ts';
+import type { HostedReplica } from '../replication/hosted-replica.ts';
 import type { ProtocolTable } from '../replication/replication-protocol.ts';
 import type { StateMachineFactory } from '../state/state-machine.ts';
 import type { NodeRecords } from '../storage/storage-ports.ts';
@@ -106,5 +107,5 @@ export interface NodeOptions extends FormationOptions {
 
 /** The core knows only the protocol interface, so its caller supplies the implementations. */
 export interface NodeCoreOptions extends NodeOptions {
-  readonly protocols: ProtocolTable;
+  readonly protocols: ProtocolTable<HostedReplica>;
 }

@@ -290,15 +290,15 @@ export class NodeCore {
     const { groups } = this.#local;
     const replica = groups?.replicas.get(group);
     return replica !== undefined && groups?.parts.fitness.isCaughtUp(replica) === true
-      ? replica.logState?.coordination?.keysRevision(replica.logState.revision, scope)
+      ? replica.applied.coordination?.keysRevision(replica.applied.revision, scope)
       : undefined;
   }
 
   /** Whether this node's replica holds entries or intents that it has not applied yet. @internal */
   hasUnappliedWrites(group: GroupId): boolean {
-    const { log, logState } = this.#local.groups?.replicas.get(group) ?? {};
-    if (log === undefined || logState === undefined) return false;
-    return logState.index < log.logLength || (logState.coordination?.intents.size ?? 0) > 0;
+    const replica = this.#local.groups?.replicas.get(group);
+    if (replica === undefined) return false;
+    return replica.applied.index < replica.log.logLength || (replica.applied.coordination?.intents.size ?? 0) > 0;
   }
 
   /** The reads by which a gateway of this process serves a caller without a request. @internal */
@@ -308,12 +308,12 @@ export class NodeCore {
 
   /** The limits of a group's history; undefined without a replica. @internal */
   historyLimitsOf(group: GroupId): HistoryLimits | undefined {
-    return this.#local.groups?.replicas.get(group)?.logState?.historyLimits;
+    return this.#local.groups?.replicas.get(group)?.applied.historyLimits;
   }
 
   /** This node's replica of the group; undefined if it has none. */
   group(group: GroupId): GroupView | undefined {
-    return this.#local.groups?.replicas.get(group);
+    return this.#local.groups?.replicas.get(group)?.view;
   }
 
   /** The report that answers a `status` request. */

@@ -133,7 +133,7 @@ export class RequestDispatcher {
 
   /** Tools such as `cluster can-stop` poll the status until the followers have applied what was decided. */
   #takeStatus(): NodeStatus {
-    for (const replica of this.#handlers.local.groups?.replicas.values() ?? []) replica.applyNow();
+    for (const replica of this.#handlers.local.groups?.replicas.values() ?? []) replica.core.applyNow();
     return this.#handlers.status();
   }
 

@@ -21,40 +21,8 @@ import type { AppliedState, LogSeat } from './replication-protocol.ts';
 import type { Cuts } from './cuts.ts';
 import type { TickSchedule } from './ticks/tick-schedule.ts';
 
-/** The applied state of a log replica, with what it offers its node beyond the public interface. */
-export interface LogState extends AppliedState {
-  /** The number of log entries that were applied. */
-  readonly index: number;
-  /** The number of splits that the applied state has passed. @internal */
-  readonly splits: number;
-  /** The number of entries in the last flush whose `flushed` was called. */
-  readonly durableIndex: number;
-  /** The replica's estimate of the present log time, in which the deadlines of keys count. */
-  readonly logMs: number;
-  /** The limits by which gateways retain deleted collections; undefined with a custom state machine. @internal */
-  readonly historyLimits: HistoryLimits | undefined;
-  /** Whether the last applied entry left keys, leases or results behind that were due. */
-  readonly hasOverdue: boolean;
-  /** The size of the replies that the sessions keep for retries. */
-  readonly keptReplyBytes: number;
-  /** The approximate memory of the sessions, without their large replies. @internal */
-  readonly sessionBytes: number;
-  /** The approximate memory of the leases, lock claims and names of leased keys. */
-  readonly leaseBytes: number;
-  /** Limits the tombstones of the entries that this replica proposes. */
-  readonly expiryPacer: Pick<ExpiryPacer, 'bytesMax' | 'isInFlight'>;
-  /** The view of the built-in state machine; undefined if the group runs a custom one. */
-  readonly coordination: CoordinationView | undefined;
-  /** The payloads of the log entries that no completed flush covers. Unflushed values refer to them. @internal */
-  unflushedEntries(): Uint8Array[];
-  /** Whether every growing command of the request has been executed or is in the log, so that it adds no data. */
-  isRepeat(request: ExecuteRequest): boolean;
-  /**
-   * Whether a fetched snapshot at `index` would load, and may be installed now. `records` are those that a replica
-   * reads when it opens.
-   */
-  canInstall(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean;
-}
+/** The members of `AppliedView`, which the lab's adapter has too. */
+export type LogState = Omit<AppliedView<LogTypes>, 'describe'>;
 
 interface Dependencies<T extends LogTypes> {
   readonly state: GroupState;
@@ -66,8 +34,10 @@ interface Dependencies<T extends LogTypes> {
   readonly cuts: Cuts;
 }
 
-export class AppliedView<T extends LogTypes> implements LogState {
-  readonly expiryPacer: ExpiryPacer;
+export class AppliedView<T extends LogTypes> implements AppliedState {
+  /** Limits the tombstones of the entries that this replica proposes. */
+  readonly expiryPacer: Pick<ExpiryPacer, 'bytesMax' | 'isInFlight'>;
+  /** The view of the built-in state machine; undefined if the group runs a custom one. */
   readonly coordination: CoordinationView | undefined;
   readonly #seat: LogSeat;
   readonly #state: GroupState;
@@ -107,23 +77,28 @@ export class AppliedView<T extends LogTypes> implements LogState {
     return this.#dependencies.applier.isBehind;
   }
 
+  /** The limits by which gateways retain deleted collections; undefined with a custom state machine. @internal */
   get historyLimits(): HistoryLimits | undefined {
     const limits = this.coordination?.history.view.limits;
     return limits && { ...limits, resumedMs: Math.floor(this.#dependencies.time.credit.resumedWallMs) };
   }
 
+  /** Whether the last applied entry left keys, leases or results behind that were due. */
   get hasOverdue(): boolean {
     return (this.#state.machine.dueInMs?.(this.#state.applied) ?? Infinity) <= 0;
   }
 
+  /** The size of the replies that the sessions keep for retries. */
   get keptReplyBytes(): number {
     return this.#state.sessions.replyBytes;
   }
 
+  /** The approximate memory of the sessions, without their large replies. @internal */
   get sessionBytes(): number {
     return this.#state.sessions.bytes;
   }
 
+  /** The approximate memory of the leases, lock claims and names of leased keys. */
   get leaseBytes(): number {
     return this.#state.coordination?.leaseBytes ?? 0;
   }
@@ -141,6 +116,7 @@ export class AppliedView<T extends LogTypes> implements LogState {
     return storedApplied(this.#seat.group, this.#seat.stateStorage).index;
   }
 
+  /** The number of entries in the last flush whose `flushed` was called. */
   get durableIndex(): number {
     return this.#state.durableIndex;
   }
@@ -175,14 +151,17 @@ export class AppliedView<T extends LogTypes> implements LogState {
     return this.#state.applied.revision;
   }
 
+  /** The number of log entries that were applied. */
   get index(): number {
     return this.#state.applied.index;
   }
 
+  /** The number of splits that the applied state has passed. @internal */
   get splits(): number {
     return this.#state.splits;
   }
 
+  /** The replica's estimate of the present log time, in which the deadlines of keys count. */
   get logMs(): number {
     return this.#dependencies.time.estimate.logMs;
   }
@@ -191,15 +170,21 @@ export class AppliedView<T extends LogTypes> implements LogState {
     return this.#state.query(query, this.#dependencies.time.estimate);
   }
 
+  /** The payloads of the log entries that no completed flush covers. Unflushed values refer to them. @internal */
   unflushedEntries(): Uint8Array[] {
     return entriesAfter(this.#dependencies.log, this.durableIndex).map(({ payload }) => payload);
   }
 
+  /** Whether every growing command of the request has been executed or is in the log, so that it adds no data. */
   isRepeat(request: ExecuteRequest): boolean {
     const { log, coldWrites } = this.#dependencies;
     return isRepeat(request, this.#state, entriesAfter(log, this.index), coldWrites.held);
   }
 
+  /**
+   * Whether a fetched snapshot at `index` would load, and may be installed now. `records` are those that a replica
+   * reads when it opens.
+   */
   canInstall(index: number, proof: Uint8Array, records: readonly StateRecord[]): boolean {
     if (!this.#isPlausible(proof, index) || !canLoad(this.#seat, index, records)) return false;
     const splits = splitsIn(this.#seat.group, records);

@@ -14,24 +14,18 @@ import type {
   LogFields,
   NodeId,
   Version,
-  Writer,
 } from '@kvorum/common';
 import { hostsOf, isRead, NumberMap, operationsIn } from '@kvorum/common';
 import { extended } from '@kvorum/common/internal';
-import type { LogTypes, Term } from '@kvorum/consensus';
+import type { Term } from '@kvorum/consensus';
 import { IntentWaits } from './contention/intent-waits.ts';
 import { Reservations } from './contention/reservations.ts';
 import { noAnswer } from '../messages/replies.ts';
 import type { TimeMessage } from '../messages/time-protocol.ts';
 import type { LogState } from './applied-view.ts';
-import { AppliedView } from './applied-view.ts';
-import type { DecisionGate } from './decision-gate.ts';
-import { LogReplica } from './log-replica.ts';
+import type { HostedReplica } from './hosted-replica.ts';
 import { logSeatOf } from './log-seat.ts';
-import type { DecisionLookUp, DirectAnswer } from './reads/direct-reader.ts';
 import type {
-  AppliedState,
-  LogPosition,
   LogView,
   Replica,
   ReplicaEffects,
@@ -40,10 +34,7 @@ import type {
   ReplicaSeat,
   ReplicationProtocol,
 } from './replication-protocol.ts';
-import type { ClockReading } from '../storage/time-stamp.ts';
 import type { Waiter } from '../messages/waiter.ts';
-import type { Cuts } from './cuts.ts';
-import type { TickNeed } from './ticks/ticker.ts';
 
 export type { Waiter };
 
@@ -70,17 +61,20 @@ export class GroupReplica {
   /** The members, and the newcomers of a move. */
   hosts: readonly NodeId[];
   readonly protocol: ReplicationProtocol;
-  /** `applied`, if it is that of a log replica. @internal */
-  readonly logState: LogState | undefined;
+  readonly applied: LogState;
+  readonly log: LogView;
+  /** The replica without the empty log and state that an adapter adds. @internal */
+  readonly view: Pick<Replica, 'serves' | 'leader' | 'term' | 'log' | 'applied'>;
   /** The requests that wait for intents; undefined with a custom state machine. @internal */
   readonly intentWaits: IntentWaits | undefined;
   /** The reserved keys and the writes that wait for them; undefined with a custom state machine. @internal */
   readonly reservations: Reservations | undefined;
-  /** Undefined unless the replica has a log. @internal */
-  readonly cuts: Cuts | undefined;
-  readonly #replica: Replica;
-  /** The same replica if it is a log replica. Any other gets a step for every round, and cannot be paused. */
-  readonly #logReplica: LogReplica<LogTypes> | undefined;
+  /** @internal */
+  readonly cuts: HostedReplica['cuts'];
+  /** @internal */
+  readonly decisions: HostedReplica['decisions'];
+  /** The protocol's replica. Only this class may step it. @internal */
+  readonly core: HostedReplica;
   readonly #host: ReplicaHost;
   /** The heartbeat as of the last step, cached for all peers that ask before the next. */
   #heartbeat: Uint8Array | undefined;
@@ -91,7 +85,7 @@ export class GroupReplica {
   #operations = 0;
 
   /** Throws CorruptRecord or UnknownFormat when what is on disk cannot be used. */
-  constructor(protocol: ReplicationProtocol, seat: Omit<ReplicaSeat, 'awaited'>, host: ReplicaHost) {
+  constructor(protocol: ReplicationProtocol<HostedReplica>, seat: Omit<ReplicaSeat, 'awaited'>, host: ReplicaHost) {
     this.group = seat.group;
     this.members = seat.members;
     this.hosts = seat.members;
@@ -102,12 +96,13 @@ export class GroupReplica {
       awaited: (ticket: number) => this.#awaited(ticket),
       budgetOf: (ticket: number) => this.#waiting.get(ticket)?.waiter.budget,
     });
-    this.#replica = protocol.open(fullSeat);
-    const { applied } = this.#replica;
-    this.#logReplica = this.#replica instanceof LogReplica ? (this.#replica as LogReplica<LogTypes>) : undefined;
-    this.cuts = this.#logReplica?.cuts;
-    this.logState = applied instanceof AppliedView ? applied : undefined;
-    const coordination = this.logState?.coordination;
+    this.core = protocol.open(fullSeat);
+    this.applied = this.core.applied;
+    this.log = this.core.log;
+    this.cuts = this.core.cuts;
+    this.decisions = this.core.decisions;
+    this.view = this.core.adapted ?? this;
+    const { coordination } = this.applied;
     const run = (request: GroupRequest, waiter: Waiter): void => this.#start({ request, waiter, isRerun: true });
     this.intentWaits = coordination && new IntentWaits(coordination, seat, run);
     this.reservations =
@@ -117,7 +112,7 @@ export class GroupReplica {
           ...this.#waiting.values().map(({ request }) => request),
           ...(this.intentWaits?.requests ?? []),
         ],
-        served: () => ({ node: seat.self, ballot: this.term.number, revision: this.logState?.revision ?? 0 }),
+        served: () => ({ node: seat.self, ballot: this.term.number, revision: this.applied.revision }),
         wake: () => host.wake(seat.group),
       });
     // The recovered state may need a step.
@@ -126,37 +121,34 @@ export class GroupReplica {
 
   /** Whether this replica serves requests itself, as a leader does. */
   get serves(): boolean {
-    return this.#replica.serves;
+    return this.core.serves;
   }
 
   /** The live leader that this replica sees, which may be itself; 0 if there is none. */
   get leader(): NodeId {
-    return this.#replica.leader;
+    return this.core.leader;
   }
 
   get isVoter(): boolean {
-    return this.#replica.isVoter ?? true;
+    return this.core.isVoter;
+  }
+
+  /** Whether the group's keys are in `applied`. The lab's registers keep theirs elsewhere. @internal */
+  get hasState(): boolean {
+    return this.view.applied !== undefined;
   }
 
   /** The number of splits that the applied state has passed. @internal */
   get splits(): number {
-    return this.logState?.splits ?? 0;
+    return this.applied.splits;
   }
 
   get healthy(): boolean {
-    return this.#replica.healthy;
+    return this.core.healthy;
   }
 
   get term(): Term {
-    return this.#replica.term;
-  }
-
-  get applied(): AppliedState | undefined {
-    return this.#replica.applied;
-  }
-
-  get log(): LogView | undefined {
-    return this.#replica.log;
+    return this.core.term;
   }
 
   /** The revision up to which intents and commit records are stale (see intent-waits.ts); 0 if none is. @internal */
@@ -165,7 +157,7 @@ export class GroupReplica {
   }
 
   heartbeat(): Uint8Array | undefined {
-    return (this.#heartbeat ??= this.#replica.heartbeat());
+    return (this.#heartbeat ??= this.core.heartbeat());
   }
 
   #forgetHeartbeat(): void {
@@ -173,75 +165,24 @@ export class GroupReplica {
     this.#host.onChange?.();
   }
 
-  /**
-   * The leader's decided index and this replica's applied index; undefined unless the round's answers show the former.
-   *
-   * @internal
-   */
-  position(answers: ReadonlyMap<NodeId, Uint8Array>): LogPosition | undefined {
-    return this.#logReplica?.position(answers);
-  }
-
   describe(): LogFields {
-    return this.#replica.describe();
+    return this.core.describe();
   }
 
   /** Adopts the group's entry in a durable layout, and the splits of that `cluster`. */
   assign(layout: GroupLayout, cluster?: Layout): void {
-    if (cluster !== undefined) this.cuts?.onDurableLayout(cluster);
+    if (cluster !== undefined) this.cuts.onDurableLayout(cluster);
     this.members = layout.members;
     this.hosts = hostsOf(layout);
-    this.#replica.assign?.(layout);
+    this.core.assign?.(layout);
     this.#forgetHeartbeat();
     this.#host.wake(this.group);
   }
 
-  /** Undefined unless the replica has a log. @internal */
-  get decisions(): DecisionGate | undefined {
-    return this.#logReplica?.decisions;
-  }
-
   /** Whether this replica leads, and has no request in progress, no reservation and no watch. @internal */
   get leadsIdly(): boolean {
-    if (!this.serves || this.#logReplica?.isObserved !== false) return false;
+    if (!this.serves || this.core.isObserved) return false;
     return this.#waiting.size === 0 && this.intentWaits?.isEmpty === true && this.reservations?.isEmpty === true;
-  }
-
-  /** See direct-reader.ts. The replica must lead. @internal */
-  readDirectly(key: Uint8Array, decisionOf: DecisionLookUp): DirectAnswer | undefined {
-    return this.#logReplica?.directReader.read(key, decisionOf);
-  }
-
-  /** Whether this replica needs another node's decisions as soon as they are made. @internal */
-  awaitsDecision(hasNewEntries: boolean): boolean {
-    return this.#logReplica?.awaitsDecision(hasNewEntries) === true;
-  }
-
-  /** Whether the group ticks every few seconds. @internal */
-  get hasNearDeadline(): boolean {
-    return this.#logReplica?.hasNearDeadline === true;
-  }
-
-  /** @internal */
-  tickNeed(nowMs: number): TickNeed {
-    return this.#logReplica?.tickNeed(nowMs) ?? 'none';
-  }
-
-  /** Has a leader propose a tick in this turn, if it has use for one. @internal */
-  tickEarly(): void {
-    if (this.#logReplica === undefined) return;
-    this.#logReplica.mayTickEarly = true;
-    this.#host.wake(this.group);
-  }
-
-  /** Whether a follower has left a full batch of entries for later (batched-apply.ts). @internal */
-  get isApplyDue(): boolean {
-    return this.#logReplica?.batchedApply.isBatchFull === true;
-  }
-
-  /** Wakes a follower to apply the entries that it has left for later (batched-apply.ts). @internal */
-  applyNow(): void {
-    if (this.#logReplica?.endApplyDeferral() === true) this.#host.wake(this.group);
   }
 
   /** Returns the number of operations submitted since the last call. */
@@ -272,13 +213,8 @@ export class GroupReplica {
 
   /** See downtime-credit.ts. @internal */
   onTimeMessage(from: NodeId, message: TimeMessage): void {
-    this.#logReplica?.credit.onMessage(from, message);
+    this.core.credit.onMessage(from, message);
     this.#host.wake(this.group);
-  }
-
-  /** See rule 5 of member-clock.ts. @internal */
-  readClock(): ClockReading | undefined {
-    return this.#logReplica?.credit.readClock();
   }
 
   /** Steps the replica, unless the round is redundant. @internal */
@@ -289,18 +225,14 @@ export class GroupReplica {
     delayed?: ReadonlySet<NodeId>,
     unwanted?: NodeId,
   ): void {
-    this.intentWaits?.onHeartbeatRound(this.logState?.revision ?? 0);
+    this.intentWaits?.onHeartbeatRound(this.applied.revision);
     const round = { type: 'heartbeat-round', answers, stalled, delayed, unwanted } as const;
-    if (this.#inputs.length > 0 || this.#logReplica?.canSkip(round, nowMs) !== true) this.input(round);
+    if (this.#inputs.length > 0 || !this.core.canSkip(round, nowMs)) this.input(round);
   }
 
   /** Whether a repetition of the last round would change nothing. If so, this call replaces that round. @internal */
   staysIdle(nowMs: number): boolean {
-    return (
-      this.#inputs.length === 0 &&
-      this.intentWaits?.countsRounds !== true &&
-      this.#logReplica?.staysIdle(nowMs) === true
-    );
+    return this.#inputs.length === 0 && this.intentWaits?.countsRounds !== true && this.core.staysIdle(nowMs);
   }
 
   /** Steps the protocol once with all queued inputs, and answers the finished requests. `nowMs` is monotonic time. */
@@ -310,7 +242,7 @@ export class GroupReplica {
     const inputs = this.#inputs;
     this.#inputs = [];
     this.#forgetHeartbeat();
-    const effects = this.#replica.step(inputs, nowMs, share);
+    const effects = this.core.step(inputs, nowMs, share);
     for (const { ticket, reply } of effects.outcomes) {
       const waiting = this.#waiting.get(ticket);
       this.#waiting.delete(ticket);
@@ -327,18 +259,6 @@ export class GroupReplica {
     if (this.reservations?.isActive !== true) return effects;
     if (!this.serves) this.reservations.clear();
     return { ...effects, wakeAtMs: Math.min(effects.wakeAtMs ?? Infinity, this.reservations.advance()) };
-  }
-
-  /** Encodes a message of this replica. Returns whether it may wait for the next frame to its peer. */
-  writeMessage(writer: Writer, message: unknown): boolean {
-    const start = writer.length;
-    this.#replica.writeMessage(writer, message);
-    return this.#logReplica?.purposeAt(writer.memory, start) === 'decision';
-  }
-
-  /** Whether the message that was written at this offset only replicates entries. @internal */
-  hasEntriesAt(writer: Writer, start: number): boolean {
-    return this.#logReplica?.purposeAt(writer.memory, start) === 'entries';
   }
 
   /** Answers all pending requests with a refusal. The replica takes no further step. */

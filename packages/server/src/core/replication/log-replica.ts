@@ -64,8 +64,6 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly decisions: DecisionGate<T>;
   readonly directReader: DirectReader;
   readonly cuts: Cuts;
-  /** Whether the next step ticks along with other groups, if this one has use for a tick. */
-  mayTickEarly = false;
   readonly #seat: LogSeat;
   readonly #protocol: LogProtocol<T>;
   readonly #codec: LogCodec<T>;
@@ -94,6 +92,8 @@ export class LogReplica<T extends LogTypes> implements Replica {
   #successor: NodeId = 0;
   /** The time of the next tick, as of the last step. */
   #tickAtMs = Infinity;
+  /** Whether the next step ticks along with other groups, if this one has use for a tick. */
+  #mayTickEarly = false;
   /** The group's entry in the layout, while it waits for the log to record an installed state. */
   #postponedAssignment: GroupLayout | undefined;
 
@@ -189,6 +189,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return encodeAll((writer) => this.#codec.writeHeartbeat(writer, this.#log.heartbeat()));
   }
 
+  /** The leader's decided index and this replica's applied index; undefined unless the answers show the former. */
   position(answers: ReadonlyMap<NodeId, Uint8Array>): LogPosition | undefined {
     if (!this.healthy) return undefined;
     let leaderIndex: number | undefined = this.#log.decidedIndex;
@@ -283,7 +284,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
    * one.
    */
   #endStep(inputs: readonly ReplicaInput[], effects: Effects<T>, nowMs: number): ReplicaEffects {
-    this.mayTickEarly = false;
+    this.#mayTickEarly = false;
     const { installedProof, applied } = this.#state;
     if (installedProof !== undefined && this.#log.applicableIndex >= applied.index) this.#state.noteInstalled();
     const taken = this.#takeEffects(effects, nowMs);
@@ -419,11 +420,11 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return mayPropose ? this.cuts.proposal() : undefined;
   }
 
-  /** Has the next step apply the decided entries. Returns false if there is none. */
-  endApplyDeferral(): boolean {
-    if (this.#log.applicableIndex <= this.#state.applied.index) return false;
+  /** Wakes a follower to apply the entries that it has left for later (batched-apply.ts). */
+  applyNow(): void {
+    if (this.#log.applicableIndex <= this.#state.applied.index) return;
     this.batchedApply.endApplyDeferral();
-    return true;
+    this.#seat.wake();
   }
 
   /** Whether a watch or a local reader follows the applied state. */
@@ -431,6 +432,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return this.#seat.isObserved() || this.#reads.hasLocalReaders;
   }
 
+  /** Whether the group ticks every few seconds. */
   get hasNearDeadline(): boolean {
     return this.#time.hasNearDeadline;
   }
@@ -439,8 +441,14 @@ export class LogReplica<T extends LogTypes> implements Replica {
     return this.#time.tickNeed(nowMs);
   }
 
+  /** Has a leader propose a tick in this turn, if it has use for one. */
+  tickEarly(): void {
+    this.#mayTickEarly = true;
+    this.#seat.wake();
+  }
+
   #shouldTick(nowMs: number): boolean {
-    if (this.mayTickEarly && this.tickNeed(nowMs) !== 'none') return this.#tickInMs(nowMs) < Infinity;
+    if (this.#mayTickEarly && this.tickNeed(nowMs) !== 'none') return this.#tickInMs(nowMs) < Infinity;
     return nowMs >= this.#tickAtMs && this.#tickInMs(nowMs) <= 0;
   }
 

@@ -6,6 +6,7 @@ import { allOperationTypes, METADATA_PROTOCOL } from '@kvorum/common';
 import type { ChainTypes, LogTypes } from '@kvorum/consensus';
 import { chainCodec, ConfigurationChain, sameBallot, ZERO_BALLOT } from '@kvorum/consensus';
 import type { StoredLog } from '../storage/storage-ports.ts';
+import type { HostedReplica } from './hosted-replica.ts';
 import type { LogProtocol } from './log-protocol.ts';
 import { readHardState } from './log-protocol.ts';
 import { LogReplica } from './log-replica.ts';
@@ -20,7 +21,7 @@ const logTraits: Traits = {
 };
 
 /** Adapts a replicated log by putting the state machine and sessions on top of it. */
-export function logProtocol<T extends LogTypes>(protocol: LogProtocol<T>): ReplicationProtocol {
+export function logProtocol<T extends LogTypes>(protocol: LogProtocol<T>): ReplicationProtocol<HostedReplica> {
   const { name, hasLearners = false } = protocol;
   return { name, hasLearners, traits: logTraits, open: (seat) => new LogReplica(protocol, seat) };
 }

@@ -3,8 +3,8 @@
  * effects. A group's layout names its protocol. The node loop, the router and the simulator know only what this file
  * says about ballots, logs and leaders.
  *
- * There are two families. Log protocols share the adapter in log-replica.ts, which puts a state machine and sessions on
- * top of a `ReplicatedLog`. Register protocols keep one record per key in the log storage, and apply nothing.
+ * There are two families. Log protocols share log-replica.ts, which puts a state machine and sessions on top of a
+ * `ReplicatedLog`. The lab's register protocols keep one record per key in the log storage, and apply nothing.
  */
 import type {
   Answer,
@@ -56,22 +56,22 @@ export interface Traits {
   readonly levels: readonly ConsistencyLevel[];
 }
 
-export interface ReplicationProtocol {
+export interface ReplicationProtocol<R extends Replica = Replica> {
   /** The name in a group's layout. */
   readonly name: string;
   readonly traits: Traits;
   /** Whether a member that may have lost state can catch up as a learner before it votes again. */
   readonly hasLearners?: boolean;
   /** Starts a replica from what is on disk. Throws CorruptRecord or UnknownFormat if that is unusable. */
-  open(seat: ReplicaSeat): Replica;
+  open(seat: ReplicaSeat): R;
 }
 
 /** The protocols that a program knows, by name. */
-export type ProtocolTable = ReadonlyMap<string, ReplicationProtocol>;
+export type ProtocolTable<R extends Replica = Replica> = ReadonlyMap<string, ReplicationProtocol<R>>;
 
 /** The same protocols, offering only the operations that `applyCommand` and `answerQuery` execute. @internal */
-export function withBasicOperations(protocols: ProtocolTable): ProtocolTable {
-  const limited = (protocol: ReplicationProtocol): ReplicationProtocol => {
+export function withBasicOperations<R extends Replica>(protocols: ProtocolTable<R>): ProtocolTable<R> {
+  const limited = (protocol: ReplicationProtocol<R>): ReplicationProtocol<R> => {
     const { name, traits, hasLearners = false } = protocol;
     const operations = new Set([...traits.operations].filter((type) => operationTypes.has(type)));
     return { name, hasLearners, traits: { ...traits, operations }, open: (seat) => protocol.open(seat) };

@@ -23,11 +23,10 @@ export function refuseUnlessRepeat(
   waiter: Waiter,
   next: NextStage,
 ): void {
-  const { logState } = replica;
-  if (logState === undefined) return waiter.reply(refused);
+  if (!replica.hasState) return waiter.reply(refused);
   const reply = (confirmation: GroupReply): void => {
     if (confirmation.type === 'refused') return waiter.reply(confirmation);
-    const found = prefetcher.read(() => ({ isRepeat: logState.isRepeat(request) }));
+    const found = prefetcher.read(() => ({ isRepeat: replica.applied.isRepeat(request) }));
     if (found?.isRepeat === true) next(request, waiter);
     else if (found !== undefined) waiter.reply(refused);
   };

@@ -52,7 +52,7 @@ export class Router {
     const invalid = this.check(request);
     const replica = this.#host.replica(request.group);
     if (invalid !== undefined) waiter.reply(invalid);
-    else if (replica?.applied === undefined || !replica.isVoter) this.submit(request, false, waiter);
+    else if (replica?.hasState !== true || !replica.isVoter) this.submit(request, false, waiter);
     else this.#followerReads.serve(request, replica.applied.revision, waiter);
   }
 
@@ -97,7 +97,7 @@ export class Router {
 
   #route(request: GroupRequest, type: OperationType | undefined, hops: number, waiter: Waiter): void {
     const replica = this.#host.replica(request.group);
-    if (request.type === 'local-read' && replica?.applied !== undefined && replica.isVoter) {
+    if (request.type === 'local-read' && replica?.hasState === true && replica.isVoter) {
       if (this.#host.trailsLeader?.(request.group) === true) this.forwardTo(replica.leader, request, waiter);
       else this.#followerReads.serve(request, replica.applied.revision, waiter);
       return;

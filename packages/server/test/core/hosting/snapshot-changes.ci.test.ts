@@ -113,7 +113,6 @@ class Transfer {
         if (message.type !== 'snapshot-retain') this.#packets.push(...decodePeerFrame(writer.finish()));
       },
       applied: () => applied as unknown as LogState,
-      logState: () => applied as unknown as LogState,
       isDelayed: () => false,
       othersOf: () => [2],
       incarnationOf: () => this.#incarnation,

@@ -70,6 +70,7 @@ function appliedAt(index: number): AppliedState {
     snapshotProof: () => proofOf(index),
     entryOf: ({ key }) => ({ key, version: 0, value: undefined }),
     checkSnapshotRecord: () => undefined,
+    canInstall: () => true,
     beginReplacement: () => true,
   };
 }
@@ -119,7 +120,6 @@ class Transfer {
         this.#packets.push({ from: RECEIVER, to, message });
       },
       applied: () => appliedAt(0),
-      logState: () => undefined,
       isDelayed: () => false,
       othersOf: () => SENDERS,
       incarnationOf: () => this.#incarnation,
@@ -174,7 +174,7 @@ class Transfer {
     storage.write(GROUP, [installedRecord(proofOf(0)), ...this.state]);
     const start = (from: NodeId): SnapshotSender => {
       const send = (to: NodeId, message: PeerMessage): void => void this.#packets.push({ from, to, message });
-      const host = { send, applied: () => appliedAt(this.index), logState: () => undefined, isDelayed: () => false };
+      const host = { send, applied: () => appliedAt(this.index), isDelayed: () => false };
       return new SnapshotSender(storage, host, this.#settings, this.#metrics);
     };
     this.#senders = new Map(SENDERS.map((node) => [node, start(node)]));

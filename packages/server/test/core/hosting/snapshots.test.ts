@@ -56,7 +56,6 @@ class Side {
       incarnationOf: () => this.incarnation,
       isAlive: (node: NodeId) => !this.suspects.includes(node),
       applied: () => (this.isMember ? this.#applied() : undefined),
-      logState: () => undefined,
       isDelayed: () => false,
       seesLeader: () => this.seesLeader,
       onInstalled: () => (this.installed += 1),
@@ -84,6 +83,7 @@ class Side {
       snapshotProof: () => this.proof,
       entryOf: () => ({ key: new Uint8Array(), version: 0, value: undefined }),
       checkSnapshotRecord: ({ value }) => void (value && unseal(value, 'a record', 1)),
+      canInstall: () => true,
       beginReplacement: (index) => {
         this.replacing.push(index);
         return this.stillOfUse;

@@ -72,12 +72,12 @@ function copy({
     storedIndex: () => 1,
     snapshotProof: () => new Uint8Array(),
     checkSnapshotRecord: () => undefined,
+    canInstall: () => true,
     beginReplacement: () => true,
   };
   const host = {
     send,
     applied: () => applied,
-    logState: () => undefined,
     isDelayed: () => false,
     othersOf: () => [2],
     incarnationOf: () => 1,

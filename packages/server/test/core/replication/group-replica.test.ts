@@ -167,6 +167,7 @@ it("exposes the leader, term, health and heartbeat of its protocol's replica", (
     { number: 4, node: 1 },
   ]);
   expect(replica.heartbeat()).toEqual(b('beat'));
-  expect([replica.applied, replica.log]).toEqual([undefined, undefined]);
+  expect([replica.view.applied, replica.view.log]).toEqual([undefined, undefined]);
+  expect([replica.hasState, replica.applied.revision, replica.log.logLength]).toEqual([false, 0, 0]);
   expect([replica.group, replica.members, replica.protocol.name]).toEqual([1, [1, 2, 3], 'scripted']);
 });

@@ -45,11 +45,15 @@ function settle(): void {
     if (persist !== undefined) member.replica.input({ type: 'persisted', receipt: persist.receipt });
     for (const { to, message } of [...send, ...sendAfterPersist]) {
       const writer = new Writer();
-      sent.set(JSON.stringify(message, ['type', 'message']), member.replica.writeMessage(writer, message));
+      member.replica.core.writeMessage(writer, message);
+      sent.set(
+        JSON.stringify(message, ['type', 'message']),
+        member.replica.core.purposeAt(writer.memory, 0) === 'decision',
+      );
       members.get(to)?.replica.input({ type: 'message', from: awake, body: writer.finish() });
     }
     // As the node loop does, once the acknowledgement has left.
-    if (persist !== undefined && member.replica.isApplyDue) member.replica.applyNow();
+    if (persist !== undefined && member.replica.core.batchedApply.isBatchFull) member.replica.core.applyNow();
   }
 }
 

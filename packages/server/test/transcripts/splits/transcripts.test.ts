@@ -97,7 +97,7 @@ class RecordedSplit {
   #recordEntries(): void {
     const { apply } = GroupState.prototype;
     const record = (state: GroupState, payload: Uint8Array, replies: AppliedReply[]): void => {
-      const [node, replica] = this.#replicas().find(([, each]) => each.logState.coordination === state.machine) ?? [];
+      const [node, replica] = this.#replicas().find(([, each]) => each.applied.coordination === state.machine) ?? [];
       if (replica?.serves !== true) return;
       const heading = `n${node} applies in partition ${state.group}:`;
       for (const [place, logged] of decodeBatch(payload).commands.entries())

@@ -118,7 +118,7 @@ export class ControlPlane {
     const { layout, shadows } = member;
     const { bytes, commonBytes, spareBytes, durationMs } = shadows.needs;
     const { report } = shadows;
-    const logged = [...member.replicas.values()].map(({ cuts }) => cuts?.loggedCounts ?? []);
+    const logged = [...member.replicas.values()].map(({ cuts }) => cuts.loggedCounts ?? []);
     const [loggedCounts] = logged.filter(({ length }) => length > 0).sort((a, b) => b.length - a.length);
     const describe = (node: Spare): OutsiderStatus => ({
       ...node,

@@ -23,7 +23,7 @@ export function splitReportOf({ layout, replicas, shadows }: Member): SplitRepor
   for (const [group, replica] of replicas) {
     if (group === METADATA_GROUP) continue;
     if (planned !== undefined && shadows.isReady(group, planned) && !hasLongOperation(replica)) ready.push(group);
-    if (replica.serves && replica.logState?.splits === splitsOf(layout)) led.push(group);
+    if (replica.serves && replica.applied.splits === splitsOf(layout)) led.push(group);
   }
   return {
     type: 'split-report',
@@ -35,8 +35,8 @@ export function splitReportOf({ layout, replicas, shadows }: Member): SplitRepor
 }
 
 /** Whether a large transaction or a restore is open. A commit would make it start again. */
-function hasLongOperation({ applied, logState }: Pick<GroupReplica, 'applied' | 'logState'>): boolean {
-  const intents = [...(logState?.coordination?.intents.all ?? [])];
+function hasLongOperation({ applied }: Pick<GroupReplica, 'applied'>): boolean {
+  const intents = [...(applied.coordination?.intents.all ?? [])];
   return intents.some(({ isPart }) => isPart) || restoreMarkerOf(applied) !== undefined;
 }
 

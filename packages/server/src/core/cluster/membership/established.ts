@@ -26,7 +26,7 @@ function established(group: GroupLayout, replicas: Replicas): GroupLayout {
   const replica = replicas.get(group.id);
   // A lone member leads before its own promise is on disk.
   const led =
-    replica?.serves === true && replica.log?.isConfigurationDurable === true ? replica.log.configuration : undefined;
+    replica?.serves === true && replica.log.isConfigurationDurable === true ? replica.log.configuration : undefined;
   if (move !== undefined && move.state !== 'planned' && led?.number === configuration + 1) {
     return { ...group, members: led.members, configuration: led.number, move: undefined };
   }

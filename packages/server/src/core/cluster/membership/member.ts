@@ -26,7 +26,7 @@ export interface Member {
   /** False once the node has been removed from the layout. */
   readonly isNamed: boolean;
   readonly router: Pick<Router, 'submitInternal'>;
-  readonly replicas: ReadonlyMap<GroupId, Pick<GroupReplica, 'serves' | 'applied' | 'logState' | 'cuts'>>;
+  readonly replicas: ReadonlyMap<GroupId, Pick<GroupReplica, 'serves' | 'applied' | 'cuts'>>;
   readonly shadows: Pick<Shadows, 'isReady' | 'needs' | 'report'>;
   readonly heartbeats: Pick<Heartbeats, 'need' | 'silentForMs' | 'answerOf'>;
   readonly heartbeatDelayMs: number;

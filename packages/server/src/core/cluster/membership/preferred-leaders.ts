@@ -70,7 +70,7 @@ export class PreferredLeaders {
 
   /** Treats the group of a reopened replica as just transferred, because the replica cannot know whether it was. */
   onOpened({ group, log, term }: LedGroup, nowMs: number): void {
-    if (term.number > 0 || (log?.logLength ?? 0) > 0) this.#onOthersTransfer(group, nowMs);
+    if (term.number > 0 || log.logLength > 0) this.#onOthersTransfer(group, nowMs);
   }
 
   /** The layout prefers another leader, or the group has moved. That calls for a transfer without the usual pause. */

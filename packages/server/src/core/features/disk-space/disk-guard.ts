@@ -111,9 +111,7 @@ export class DiskGuard {
       return true;
     }
     if (this.#isAmple) return false;
-    const expiring = [...replicas.values()].filter(
-      ({ healthy, logState }) => healthy && logState?.expiryPacer.isInFlight === true,
-    );
+    const expiring = [...replicas.values()].filter(({ healthy, applied }) => healthy && applied.expiryPacer.isInFlight);
     return this.#isCrowded(ENTRY_TOMBSTONE_BYTES * expiring.length);
   }
 
@@ -202,15 +200,15 @@ export class DiskGuard {
   /** Rules 6 and 7. Every member may lead groups, so each takes only its share of the space for tombstones. */
   #limitEntries(spareBytes: number): void {
     this.#spareForHistory.clear();
-    for (const { group, members, logState } of this.#host.replicas.values()) {
-      if (logState === undefined || group === METADATA_GROUP) continue;
+    for (const { group, members, applied } of this.#host.replicas.values()) {
+      if (group === METADATA_GROUP) continue;
       let peerBytes = Infinity;
       for (const node of members)
         peerBytes = Math.min(peerBytes, this.#reports.get(node)?.report.spareBytes ?? Infinity);
       const ownBytes = this.#host.logStorage.isFull ? 0 : this.#flushableBytes() / 2 / members.length;
       const bytes = Math.min(ENTRY_TOMBSTONE_BYTES, ownBytes, Math.max(LOW_PEER_TOMBSTONE_BYTES, peerBytes));
       const leastBytes = Math.min(spareBytes, peerBytes);
-      logState.expiryPacer.bytesMax = leastBytes < LIMITED_BELOW_BYTES ? Math.floor(bytes) : undefined;
+      applied.expiryPacer.bytesMax = leastBytes < LIMITED_BELOW_BYTES ? Math.floor(bytes) : undefined;
       if (leastBytes < AMPLE_BYTES) this.#spareForHistory.set(group, Math.max(0, leastBytes - LIMITED_BELOW_BYTES));
     }
   }

@@ -93,11 +93,11 @@ export class Eraser {
   /** The progress of erasure; undefined on a node that knows of no purge, unless it is drained. */
   get status(): ErasureStatus | undefined {
     const groups = this.#replicas().flatMap((replica) => {
-      const { group, logState } = replica;
-      const purges = logState?.coordination?.purges;
-      if (logState === undefined || purges === undefined || purges.latest === 0) return [];
+      const { group, applied } = replica;
+      const purges = applied.coordination?.purges;
+      if (purges === undefined || purges.latest === 0) return [];
       const erased = this.#host.purgedFiles === undefined ? purges.completed : this.#erasedPurgeOf(replica);
-      return { group, erasedThrough: erased >= purges.latest ? logState.revision : Math.min(erased, purges.completed) };
+      return { group, erasedThrough: erased >= purges.latest ? applied.revision : Math.min(erased, purges.completed) };
     });
     if (groups.length === 0 && this.#erased.size === 0 && !this.#isDrained()) return undefined;
     if (this.#setAside.length > 0) this.#setAside = this.#host.purgedFiles?.setAsideFolders() ?? [];
@@ -175,7 +175,7 @@ export class Eraser {
     const leftovers = host.leftovers();
     const hasDeleted = leftovers.length === 0 && this.#hasDeletedData();
     const isDue = hasDeleted || replicas.some((replica) => completedBy(replica) > this.#erasedPurgeOf(replica));
-    const isPurging = replicas.some(({ logState }) => logState?.coordination?.purges.isSweeping === true);
+    const isPurging = replicas.some(({ applied }) => applied.coordination?.purges.isSweeping === true);
     const isSettled = !isPurging && !host.isFetching() && layout.goal === undefined;
     this.#confirm(isSettled && !isDue && leftovers.length === 0 && replicas.every(({ healthy }) => healthy));
     // A removed node erases all its data anyway.
@@ -187,7 +187,7 @@ export class Eraser {
     this.#waitedRounds = 0;
     const targetOf = (replica: GroupReplica): Target => {
       const purge = completedBy(replica);
-      const index = purge > (this.#erased.get(replica.group) ?? 0) ? (replica.logState?.index ?? 0) : 0;
+      const index = purge > (this.#erased.get(replica.group) ?? 0) ? replica.applied.index : 0;
       return { replica, purge, index };
     };
     this.#targets = new Map(replicas.map((replica) => [replica.group, targetOf(replica)]));
@@ -202,7 +202,7 @@ export class Eraser {
   #compactLogs(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles): void {
     const host = this.#host;
     this.#waitedRounds += 1;
-    const left = [...targets.values()].filter(({ replica, index }) => (replica.log?.compactedIndex ?? 0) < index);
+    const left = [...targets.values()].filter(({ replica, index }) => replica.log.compactedIndex < index);
     if (left.some(({ replica }) => host.replicas.get(replica.group) !== replica)) this.#reset();
     else if (left.length > 0) host.flusher.trimLogs((group) => this.#trimIndexOf(targets.get(group)));
     else this.#rewrite(targets, files);
@@ -212,7 +212,7 @@ export class Eraser {
     if (target === undefined) return 0;
     const { replica, index } = target;
     const isBehind = (node: NodeId): boolean =>
-      this.#host.isAlive(node) && (replica.log?.acceptedIndexOf?.(node) ?? index) < index;
+      this.#host.isAlive(node) && (replica.log.acceptedIndexOf?.(node) ?? index) < index;
     return this.#waitedRounds <= WAIT_ROUNDS_MAX && replica.hosts.some(isBehind) ? 0 : index;
   }
 
@@ -280,11 +280,11 @@ export class Eraser {
   }
 }
 
-function completedBy({ logState }: GroupReplica): Version {
-  return logState?.coordination?.purges.completed ?? 0;
+function completedBy({ applied }: GroupReplica): Version {
+  return applied.coordination?.purges.completed ?? 0;
 }
 
-function hasOnlyOldPurges({ logState }: GroupReplica): boolean {
-  const purges = logState?.coordination?.purges;
-  return purges === undefined || purges.latest === 0 || (logState?.logMs ?? 0) - purges.logMs > OLD_PURGE.ageMs;
+function hasOnlyOldPurges({ applied }: GroupReplica): boolean {
+  const purges = applied.coordination?.purges;
+  return purges === undefined || purges.latest === 0 || applied.logMs - purges.logMs > OLD_PURGE.ageMs;
 }

@@ -143,7 +143,7 @@ export class Exports {
   }
 
   #stateOf(group: GroupId): LogState | undefined {
-    return this.#host.replicas.get(group)?.logState;
+    return this.#host.replicas.get(group)?.applied;
   }
 
   #hasParts(group: GroupId): boolean {
@@ -170,18 +170,19 @@ export class Exports {
   }
 
   #begin({ group, splits, served: { node, ballot }, responder, reader }: Blocked): void {
-    const applied = this.#host.replicas.get(group)?.applied;
-    if (applied === undefined || applied.isBeingReplaced) {
+    const replica = this.#host.replicas.get(group);
+    if (replica?.hasState !== true || replica.applied.isBeingReplaced) {
       this.#refuse(responder, refusal('unavailable', `group ${group} is installing a snapshot; retry later`));
       return;
     }
-    if ((this.#stateOf(group)?.splits ?? 0) !== splits) {
+    const { applied } = replica;
+    if (applied.splits !== splits) {
       this.#refuse(responder, refusal('wrong-group', `group ${group} was split before its export began`));
       return;
     }
     const view = this.#host.stateStorage.snapshot(group, keysWith(Uint8Array.of(MACHINE_RECORD)));
     const { revision } = storedApplied(group, this.#host.stateStorage);
-    const logMs = this.#stateOf(group)?.logMs ?? 0;
+    const { logMs } = applied;
     const entryOf = (record: StateRecord): PageEntry => {
       const entry = applied.entryOf(record);
       return entry.deadlineMs === undefined ? entry : withLifetime(entry, { deadlineMs: entry.deadlineMs }, logMs);

@@ -24,7 +24,7 @@ export class IndexSweeper {
   /** Must be called when a replica that may have indexes has applied entries. */
   wake(group: GroupId): void {
     const replica = this.#host.replicas.get(group);
-    const tables = replica?.term.node === this.#host.self ? replica.logState?.coordination : undefined;
+    const tables = replica?.term.node === this.#host.self ? replica.applied.coordination : undefined;
     if (replica === undefined || tables === undefined || tables.indexes.bytes === 0 || this.#isStopped) return;
     let sweep = this.#sweeps.get(group);
     if (sweep?.isCurrent !== true) {

@@ -71,8 +71,8 @@ export class MemberBudgets {
     const replicas = [...this.#host.replicas.values()].filter(({ group }) => group !== METADATA_GROUP);
     if (replicas.length === 0) return;
     const own = this.#report(replicas);
-    const meanOf = (figure: (state: NonNullable<GroupReplica['logState']>) => number): number =>
-      replicas.reduce((sum, { logState }) => sum + (logState ? figure(logState) : 0), 0) / replicas.length;
+    const meanOf = (figure: (state: GroupReplica['applied']) => number): number =>
+      replicas.reduce((sum, { applied }) => sum + figure(applied), 0) / replicas.length;
     const sessionBytes = meanOf((state) => state.sessionBytes);
     const leaseBytes = meanOf((state) => state.leaseBytes + (state.coordination?.indexes.bytes ?? 0));
     // A group that has not made its cut yet has a larger share than the present count gives.
@@ -132,7 +132,7 @@ export class MemberBudgets {
  * sessions.
  */
 function proposeEviction(replica: GroupReplica, bytesMax: number): void {
-  const { group, serves, log, logState } = replica;
-  if (serves && logState !== undefined && logState.sessionBytes > bytesMax && logState.index === log?.logLength)
-    replica.submit({ type: 'revision', group, atLeast: logState.revision + 1 }, { reply: () => undefined });
+  const { group, serves, log, applied } = replica;
+  if (serves && applied.sessionBytes > bytesMax && applied.index === log.logLength)
+    replica.submit({ type: 'revision', group, atLeast: applied.revision + 1 }, { reply: () => undefined });
 }

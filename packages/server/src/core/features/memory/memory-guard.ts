@@ -57,7 +57,7 @@ export class MemoryGuard {
   }
 
   /** The refusal of a write under rules 1 and 4; undefined if it is admitted. */
-  refusalOf(replica: Pick<GroupReplica, 'logState'>, request: ExecuteRequest): Refused | undefined {
+  refusalOf(replica: Pick<GroupReplica, 'applied'>, request: ExecuteRequest): Refused | undefined {
     if (request.group === METADATA_GROUP) return undefined;
     const { commands, group } = request;
     const isBehind = this.#exceeds(commands.weight > SMALL_REQUEST_BYTES ? LARGE_SHARE : SMALL_SHARE);
@@ -116,23 +116,23 @@ export class MemoryGuard {
   }
 
   /** The remedy for a command that rule 4 refuses; undefined if it is admitted. */
-  #remedyFor(cursor: CommandCursor, { logState }: Pick<GroupReplica, 'logState'>, principal = 0): string | undefined {
-    if (cursor.type === 'put' || cursor.type === 'add' || logState === undefined) return undefined;
+  #remedyFor(cursor: CommandCursor, { applied }: Pick<GroupReplica, 'applied'>, principal = 0): string | undefined {
+    if (cursor.type === 'put' || cursor.type === 'add') return undefined;
     const { replicas, settings, memory } = this.#host;
     if (cursor.type === 'index-register') {
-      const indexes = logState.coordination?.indexes;
+      const indexes = applied.coordination?.indexes;
       if (indexes === undefined || indexes.registrationOf(cursor.decode().key) !== undefined) return undefined;
       const isModest = principal !== 0 && indexes.bytesHeldBy(principal) < FEW_REGISTRATION_BYTES;
       return !isModest && indexes.bytes * replicas.size > LEASE_BYTES_MIN ? 'drop unused indexes' : undefined;
     }
     if (addsToLeases(cursor)) {
       const few = shareOf(FEW_LEASES, this.#host.layout().groups.length - 1);
-      const isModest = principal !== 0 && logState.coordination?.leases.hasFewerThan(few, principal) === true;
-      return !isModest && logState.leaseBytes * replicas.size > LEASE_BYTES_MIN ? 'end leases and locks' : undefined;
+      const isModest = principal !== 0 && applied.coordination?.leases.hasFewerThan(few, principal) === true;
+      return !isModest && applied.leaseBytes * replicas.size > LEASE_BYTES_MIN ? 'end leases and locks' : undefined;
     }
     if (
       memory?.isFull !== true ||
-      logState.keptReplyBytes <= KEPT_REPLY_SHARE * settings.limits.keptReplyBytesPerNodeMax
+      applied.keptReplyBytes <= KEPT_REPLY_SHARE * settings.limits.keptReplyBytesPerNodeMax
     )
       return undefined;
     return 'wait until idle sessions with large replies have expired';

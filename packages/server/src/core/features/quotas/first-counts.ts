@@ -60,7 +60,7 @@ export class FirstCounts {
   #update(): void {
     const { quotas = [] } = this.#host.layout();
     for (const replica of this.#host.replicas.values()) {
-      const tallies = replica.logState?.coordination?.usage.tallies;
+      const tallies = replica.applied.coordination?.usage.tallies;
       if (tallies === undefined || replica.group === METADATA_GROUP || this.#flushing.has(replica)) continue;
       if (tallies.length === quotas.length && tallies.every(({ prefix }, at) => prefix === quotas[at]?.prefix))
         continue;
@@ -90,8 +90,8 @@ export class FirstCounts {
 
   /** The replica's tables; undefined if it is closed, or is getting a replica snapshot. */
   #tablesOf(replica: GroupReplica) {
-    const isCurrent = this.#host.replicas.get(replica.group) === replica && replica.logState?.isBeingReplaced === false;
-    return isCurrent ? replica.logState.coordination : undefined;
+    const isCurrent = this.#host.replicas.get(replica.group) === replica && !replica.applied.isBeingReplaced;
+    return isCurrent ? replica.applied.coordination : undefined;
   }
 
   #schedule(delayMs: number): void {

@@ -105,8 +105,8 @@ export class QuotaGuard {
   }
 
   /** The replica's tables; undefined if no quota can concern them. */
-  #tablesOf({ group, logState }: GroupReplica): CoordinationView | undefined {
-    return group === METADATA_GROUP ? undefined : this.#host.layout().quotas && logState?.coordination;
+  #tablesOf({ group, applied }: GroupReplica): CoordinationView | undefined {
+    return group === METADATA_GROUP ? undefined : this.#host.layout().quotas && applied.coordination;
   }
 
   onHeartbeatRound(): void {
@@ -216,7 +216,7 @@ export class QuotaGuard {
       const writes = this.#isRestore(command, request, tables.restoreVersion) ? [] : writesOf(command);
       if (command.type === 'prepare' && command.kind !== undefined)
         return growth.addOffsetting(command.kind === 'netted' && command.home === request.group ? [] : writes);
-      if (isExact && expectsPastVersion(command, tables, replica.logState?.revision ?? 0)) return;
+      if (isExact && expectsPastVersion(command, tables, replica.applied.revision)) return;
       if (!isExact && intentUses === undefined && !writes.some(({ key }) => isHidden(key))) {
         for (const { key, value } of writes) if (value !== undefined) growth.addPut(key, 0, key.length, value.length);
         return;

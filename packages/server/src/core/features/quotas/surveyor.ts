@@ -110,8 +110,7 @@ export class Surveyor {
     const reply = (answer: GroupReply): void => {
       if (answer.type === 'refused') waiter.reply(answer);
       // A survey has no budget.
-      else if (waiter.budget === undefined || replica.applied?.hasUnflushed !== true)
-        this.#host.flusher.flushAll(read, group);
+      else if (waiter.budget === undefined || !replica.applied.hasUnflushed) this.#host.flusher.flushAll(read, group);
       else if (this.#resting.get(group)?.push(read) === undefined) this.#flushForClients(group, [read]);
     };
     replica.submit({ type: 'revision', group, atLeast: 0 }, { reply });

@@ -47,9 +47,9 @@ export class UnlinkedNotes {
     const { replicas, flusher } = this.#host;
     if (this.#host.layout().quotas === undefined) return;
     this.#round += 1;
-    for (const { group, serves, logState } of replicas.values()) {
+    for (const { group, serves, applied } of replicas.values()) {
       if (group === METADATA_GROUP) continue;
-      const ids = logState?.coordination?.usage.unlinked.splice(0) ?? [];
+      const ids = applied.coordination?.usage.unlinked.splice(0) ?? [];
       while (ids.length > 0 && this.#notes.length < NOTES_MAX)
         this.#notes.push({ group, ids: ids.splice(-IDS_PER_NOTE).join(''), lastRound: this.#round + KEPT_ROUNDS });
       if (serves && (this.#round + group) % FLUSH_ROUNDS === 0 && this.#guard.status.some(isHalfFull))

@@ -143,7 +143,7 @@ export class Pins {
       const { decisions, term } = replica;
       parts.set(group, {
         replica,
-        readIndex: decisions?.readIndex,
+        readIndex: decisions.readIndex,
         ballot: term.number,
         startIndex: startIndexOf(replica),
       });
@@ -181,14 +181,11 @@ export class Pins {
   }
 
   /** Undefined until the replica has applied exactly what was decided when it paused. */
-  #viewOf({ replica: { group, logState }, readIndex, ballot }: Part): PinnedGroup | undefined {
-    if (logState?.coordination === undefined || logState.isBeingReplaced || logState.index !== readIndex)
-      return undefined;
+  #viewOf({ replica: { group, applied }, readIndex, ballot }: Part): PinnedGroup | undefined {
+    if (applied.coordination === undefined || applied.isBeingReplaced || applied.index !== readIndex) return undefined;
     const stored = this.#host.stateStorage.pin?.(group);
-    const served = { node: this.#host.self, ballot, revision: logState.revision };
-    return (
-      stored && new PinnedGroup(logState.coordination, stored, served, logState.logMs, logState.unflushedEntries())
-    );
+    const served = { node: this.#host.self, ballot, revision: applied.revision };
+    return stored && new PinnedGroup(applied.coordination, stored, served, applied.logMs, applied.unflushedEntries());
   }
 
   /** Rules 2 and 3. */
@@ -196,7 +193,7 @@ export class Pins {
     const parts = [...pin.parts.values()];
     if (parts.some(({ replica }) => this.#host.replicas.get(replica.group) !== replica))
       return this.#refuse(pin, 'unavailable', 'no longer hosts one of its groups');
-    if (parts.some(({ replica, readIndex }) => replica.decisions?.readIndex !== readIndex)) {
+    if (parts.some(({ replica, readIndex }) => replica.decisions.readIndex !== readIndex)) {
       const why = this.#pause.hasYieldedToLease ? ', to renew a lease or lock with a short TTL' : '';
       return this.#refuse(pin, 'conflict', `had to resume its writes before all leaders had paused${why}`);
     }
@@ -252,5 +249,5 @@ function bytesOf(pins: Iterable<Pin>): number {
 }
 
 function startIndexOf({ log }: GroupReplica): number | undefined {
-  return log?.configuration?.startIndex;
+  return log.configuration?.startIndex;
 }

@@ -51,14 +51,14 @@ export class WritePause {
   /** Prepares the leaders for a pause. */
   expect(): void {
     this.#expectedRoundsLeft = EXPECTED_ROUNDS;
-    for (const { decisions } of this.#host.replicas.values()) decisions?.expectPause(true);
+    for (const { decisions } of this.#host.replicas.values()) decisions.expectPause(true);
   }
 
   onHeartbeatRound(): void {
     if (this.#expectedRoundsLeft === 0) return;
     this.#expectedRoundsLeft -= 1;
     if (this.#expectedRoundsLeft > 0) return;
-    for (const { decisions } of this.#host.replicas.values()) decisions?.expectPause(false);
+    for (const { decisions } of this.#host.replicas.values()) decisions.expectPause(false);
   }
 
   /** Begins a pause, or joins the present one. Returns false during a rest. */
@@ -76,7 +76,7 @@ export class WritePause {
     this.#pins.add(pin);
     for (const replica of replicas) {
       this.#replicas.add(replica);
-      replica.decisions?.pause(true);
+      replica.decisions.pause(true);
     }
     return true;
   }
@@ -102,7 +102,7 @@ export class WritePause {
     this.#cancelTimer = clock.setTimer(Math.min(Math.ceil(endMs - clock.monotonicMs()), RENEWAL_CHECK_MS), () => {
       // The margin covers the time until the next check, and as much again for a late timer.
       this.#hasYieldedToLease = [...this.#replicas].some(({ decisions }) =>
-        decisions?.hasUrgentRenewal(2 * RENEWAL_CHECK_MS, this.#host.roundTripMs()),
+        decisions.hasUrgentRenewal(2 * RENEWAL_CHECK_MS, this.#host.roundTripMs()),
       );
       if (!this.#hasYieldedToLease && clock.monotonicMs() < endMs) return this.#holdUntil(endMs);
       mark('pause-timed-out');
@@ -114,7 +114,7 @@ export class WritePause {
   #end(): void {
     const { clock } = this.#host;
     this.stop();
-    for (const replica of this.#replicas) replica.decisions?.pause(false);
+    for (const replica of this.#replicas) replica.decisions.pause(false);
     this.#replicas.clear();
     const pauseMs = clock.monotonicMs() - this.#startMs;
     this.#lastPauseMs = pauseMs;

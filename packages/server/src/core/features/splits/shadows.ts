@@ -283,8 +283,8 @@ export class Shadows {
     return this.#host.stateStorage.shadowNote?.(group) !== undefined;
   }
 
-  #canSplit({ logState }: GroupReplica): boolean {
-    return this.#host.stateStorage.shadowNote !== undefined && logState?.coordination !== undefined;
+  #canSplit({ applied }: GroupReplica): boolean {
+    return this.#host.stateStorage.shadowNote !== undefined && applied.coordination !== undefined;
   }
 
   #has(group: GroupId): boolean {
@@ -302,7 +302,7 @@ export class Shadows {
 }
 
 function isBeingReplaced({ applied }: GroupReplica): boolean {
-  return applied?.isBeingReplaced === true;
+  return applied.isBeingReplaced;
 }
 
 function areEqual(one: Counts, other: Counts | undefined): boolean {

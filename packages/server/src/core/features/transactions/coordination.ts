@@ -143,7 +143,7 @@ export class Coordination {
 
   attempt(): void {
     this.#attempts += 1;
-    this.#base = this.#home.applied?.revision ?? 0;
+    this.#base = this.#home.applied.revision;
     this.#votes.clear();
     this.#strode.clear();
     const { shares } = this.#shares;
@@ -286,7 +286,7 @@ export class Coordination {
     const isListed = verdict?.intents.some(
       ({ group, revision }) => group === intent.group && revision === intent.revision,
     );
-    const timeMs = this.#home.logState?.coordination?.decisions.recordOf(intent)?.timeMs;
+    const timeMs = this.#home.applied.coordination?.decisions.recordOf(intent)?.timeMs;
     if (isListed === true && verdict?.outcome.type === 'committed')
       finisher.commit(this.#home.group, extended(intent, { decidedAt: verdict.outcome.version, timeMs }));
     else finisher.abort(intent);
@@ -316,7 +316,7 @@ export class Coordination {
   #yield(): void {
     const nothing = { checks: [], operations: [] };
     const others: Verdict = { type: 'verdict', outcome: { type: 'rejected', failed: [] }, intents: [] };
-    const [{ key }, base] = [this.#transaction.command, this.#home.applied?.revision ?? 0];
+    const [{ key }, base] = [this.#transaction.command, this.#home.applied.revision];
     this.#submit({ type: 'decide', key, base, others, owners: nothing, ...nothing }, 0, undefined, (reply) => {
       const result = soleOutcome(reply);
       this.#done(result.type === 'refused' && result.code === 'conflict' ? refusal('busy', result.message) : reply);

@@ -201,8 +201,8 @@ export class Finisher {
   }
 
   /** Rule 3. */
-  #repeatCommits({ group: home, logState, staleUpTo }: GroupReplica): void {
-    const records = logState?.coordination?.decisions.commits ?? [];
+  #repeatCommits({ group: home, applied, staleUpTo }: GroupReplica): void {
+    const records = applied.coordination?.decisions.commits ?? [];
     const stale = [...records].filter(
       (record) => record.decidedAt <= staleUpTo && !this.#applied.has(nameOf(record)) && !this.isFinishing(record),
     );
@@ -217,8 +217,8 @@ export class Finisher {
   }
 
   /** Rule 4. */
-  #resolveIntents({ group, logState, staleUpTo }: GroupReplica): void {
-    const stale = [...(logState?.coordination?.intents.all ?? [])].filter(({ revision }) => revision <= staleUpTo);
+  #resolveIntents({ group, applied, staleUpTo }: GroupReplica): void {
+    const stale = [...(applied.coordination?.intents.all ?? [])].filter(({ revision }) => revision <= staleUpTo);
     for (const intents of batchesOf(stale, ({ home, isPart }) => `${home} ${isPart}`)) {
       const [{ home, isPart }] = intents;
       const kind = isPart ? 'part' : undefined;

@@ -221,8 +221,8 @@ export class LargeCoordination {
       result.intents.some(({ group, revision }) => group === last.group && revision === last.revision);
     if (!isOwn) return this.#abort(reply);
     mark('parts-committed');
-    const { group: home, logState } = this.#home;
-    const records = this.#intents.flatMap((intent) => logState?.coordination?.decisions.recordOf(intent) ?? []);
+    const { group: home, applied } = this.#home;
+    const records = this.#intents.flatMap((intent) => applied.coordination?.decisions.recordOf(intent) ?? []);
     const commits = records.map((record) => ({ ...record, home }));
     this.#end('decided', commits, reply);
   }

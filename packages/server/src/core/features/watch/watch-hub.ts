@@ -84,11 +84,8 @@ export class WatchHub implements WatchOwner {
     this.#sentChanges = metrics.counter('watch_changes_sent_total');
   }
 
-  /**
-   * Calls `create` to open the group's replica with a sink for its changes. A replica without applied state cannot be
-   * watched.
-   */
-  openGroup<Replica extends Pick<GroupReplica, 'applied' | 'logState'>>(
+  /** Calls `create` to open the group's replica with a sink for its changes. */
+  openGroup<Replica extends Pick<GroupReplica, 'applied' | 'hasState'>>(
     id: GroupId,
     create: (changes: ChangeSink) => Replica,
   ): Replica {
@@ -96,11 +93,11 @@ export class WatchHub implements WatchOwner {
     const expiries = new ChangeRing(onReset);
     const ring = new ChangeRing(onReset, expiries);
     const replica = create(ring);
-    if (replica.applied === undefined) return replica;
+    if (!replica.hasState) return replica;
     ring.reset(replica.applied.revision, 'restarted');
     const reader = new HistoryReader(this.#host.stateStorage);
     const query: RevisionQuery = (done) => this.#queryRevision(id, done);
-    this.#groups.set(id, new WatchedGroup(id, ring, expiries, reader, replica.applied, replica.logState, query));
+    this.#groups.set(id, new WatchedGroup(id, ring, expiries, reader, replica.applied, query));
     return replica;
   }
 

@@ -14,8 +14,7 @@ import type { GroupId, Version, WatchEnd, WatchTarget } from '@kvorum/common';
 import { WATCH_PROGRESS_MS } from '@kvorum/common';
 import type { Instant } from '../../support/instant.ts';
 import { mark } from '../../support/marks.ts';
-import type { AppliedState } from '../../replication/replication-protocol.ts';
-import type { CoordinationView } from '../../state/key-value-machine.ts';
+import type { LogState } from '../../replication/applied-view.ts';
 import type { HistoryView } from '../../state/history/history-view.ts';
 import { rangeLock } from '../../state/intents/lock-set.ts';
 import { mayWatchInRestore } from '../../state/restore-gate.ts';
@@ -27,12 +26,7 @@ import type { HistoryReader } from './history-reader.ts';
 import type { SubscribedGroup } from './subscription.ts';
 import type { Watch } from './watch.ts';
 
-type WatchedState = Pick<AppliedState, 'revision' | 'isBeingReplaced'>;
-
-interface WatchedLog {
-  readonly coordination: CoordinationView | undefined;
-  readonly splits: number;
-}
+type WatchedState = Pick<LogState, 'revision' | 'isBeingReplaced' | 'coordination' | 'splits'>;
 
 interface Start {
   from: Version | undefined;
@@ -50,7 +44,6 @@ export class WatchedGroup implements SubscribedGroup {
   readonly confirmations: Confirmations;
   readonly historyReader: HistoryReader;
   readonly #applied: WatchedState;
-  readonly #log: WatchedLog | undefined;
   readonly #watches = new Set<Watch>();
   readonly #starts = new Map<Watch, Start>();
   #needsQuery = false;
@@ -61,7 +54,6 @@ export class WatchedGroup implements SubscribedGroup {
     expiries: ChangeRing,
     historyReader: HistoryReader,
     applied: WatchedState,
-    log: WatchedLog | undefined,
     query: RevisionQuery,
   ) {
     this.id = id;
@@ -70,19 +62,18 @@ export class WatchedGroup implements SubscribedGroup {
     this.confirmations = new Confirmations(query);
     this.historyReader = historyReader;
     this.#applied = applied;
-    this.#log = log;
   }
 
   get splits(): number {
-    return this.#log?.splits ?? 0;
+    return this.#applied.splits;
   }
 
   get history(): HistoryView | undefined {
-    return this.#log?.coordination?.history.view;
+    return this.#applied.coordination?.history.view;
   }
 
   get largeCommits(): SubscribedGroup['largeCommits'] {
-    return this.#log?.coordination?.largeCommits;
+    return this.#applied.coordination?.largeCommits;
   }
 
   get isBeingReplaced(): boolean {
@@ -99,7 +90,7 @@ export class WatchedGroup implements SubscribedGroup {
 
   /** Whether a restore keeps watches of this target out. */
   refuses(target: WatchTarget): boolean {
-    return this.#log?.coordination?.hasExclusiveRestore === true && !mayWatchInRestore(target);
+    return this.#applied.coordination?.hasExclusiveRestore === true && !mayWatchInRestore(target);
   }
 
   add(watch: Watch, from: Version | undefined, now: Instant, waitMsMax: number): void {
@@ -131,7 +122,7 @@ export class WatchedGroup implements SubscribedGroup {
 
   /** Starts or ends the watches that wait, as far as that can be decided now. */
   step(now: Instant): void {
-    if (this.#log?.coordination?.hasExclusiveRestore === true)
+    if (this.#applied.coordination?.hasExclusiveRestore === true)
       for (const watch of this.#watches) if (this.refuses(watch.target)) watch.end(this.id, { type: 'unavailable' });
     if (this.#needsQuery) this.confirmations.ask(now);
     this.#needsQuery = false;
@@ -171,7 +162,7 @@ export class WatchedGroup implements SubscribedGroup {
     if (from > this.#applied.revision) return false;
     // An expiry is never part of an intent.
     if (target.type === 'expiries') return true;
-    const intents = this.#log?.coordination?.intents;
+    const intents = this.#applied.coordination?.intents;
     return target.type === 'lock' || from < (intents?.blockerOf(rangeLock(rangeOf(target), false)) ?? Infinity);
   }
 }

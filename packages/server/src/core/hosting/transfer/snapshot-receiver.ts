@@ -416,8 +416,8 @@ export class SnapshotReceiver {
   #finish(fetch: Fetch, { index, proof }: Part): void {
     const { group, atLeast } = fetch;
     const { install, loaded } = fetch.received;
-    const canInstall = this.#host.logState(group)?.canInstall(index, proof, loaded) ?? true;
-    if (!canInstall || this.#host.applied(group)?.beginReplacement(atLeast, proof) !== true) {
+    const applied = this.#host.applied(group);
+    if (applied?.canInstall(index, proof, loaded) !== true || !applied.beginReplacement(atLeast, proof)) {
       mark('snapshot-cancelled');
       this.#giveUp(fetch);
       return;

@@ -25,7 +25,6 @@ import type { Scrub } from '../../storage/scrub.ts';
 import type { AppliedStateStorage, StateMutation, StateRecord } from '../../storage/storage-ports.ts';
 import { CorruptRecord } from '../../storage/storage-ports.ts';
 import type { LogState } from '../../replication/applied-view.ts';
-import type { AppliedState } from '../../replication/replication-protocol.ts';
 import { Comparison } from './comparison.ts';
 import { partBytesWithin } from './part-sizer.ts';
 import type { Part } from './parts.ts';
@@ -40,15 +39,14 @@ export interface SenderHost {
   /** Whether messages to or from the peer may still be queued on a slow link. Such a round is not idle. */
   isDelayed(node: NodeId): boolean;
   /** The applied state of this node's replica of the group, if it has one. */
-  applied(group: GroupId): AppliedState | undefined;
-  logState(group: GroupId): LogState | undefined;
+  applied(group: GroupId): LogState | undefined;
 }
 
 interface Sending {
   readonly to: NodeId;
   readonly group: GroupId;
   readonly transfer: number;
-  readonly applied: AppliedState;
+  readonly applied: LogState;
   readonly source: SnapshotSource;
   readonly prefetcher: Prefetcher;
   /** Undefined unless the transfer began on top of records that the receiver had kept. */
@@ -133,7 +131,7 @@ export class SnapshotSender {
       if (sending.parts.length === 0) this.#addPart(sending, { ...source.position, records: [], isChanges: true });
       const queuedBytes = all.reduce((sum, each) => sum + each.source.queuedBytes, 0);
       const bytesMax = this.#queuedBytesMax(sending) - queuedBytes;
-      if (source.follow(records, this.#host.logState(group)?.durableIndex, bytesMax)) mark('snapshot-followed-flush');
+      if (source.follow(records, this.#host.applied(group)?.durableIndex, bytesMax)) mark('snapshot-followed-flush');
     }
   }
 

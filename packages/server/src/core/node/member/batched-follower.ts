@@ -37,7 +37,6 @@ export class BatchedFollower {
 
   /** Applies rule 1 after a step of a leader. Returns the batched follower, or 0 if this group needs it (rule 3). */
   chooseFor({ leader, log, members }: LedGroup): NodeId {
-    if (log === undefined) return 0;
     const isBehind = (member: NodeId): boolean =>
       member !== leader && (log.acceptedIndexOf?.(member) ?? 0) < log.decidedIndex;
     const staysBatched = members.includes(this.#follower) && isBehind(this.#follower);

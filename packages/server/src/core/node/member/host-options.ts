@@ -17,6 +17,7 @@ import type { NodeMeasures } from './node-measures.ts';
 import type { ControlMessage } from '../../messages/peer-protocol.ts';
 import type { PeerCommits } from '../../cluster/peers/peer-commits.ts';
 import type { RedisDirectory } from '../../cluster/redis-directory.ts';
+import type { HostedReplica } from '../../replication/hosted-replica.ts';
 import type { ProtocolTable } from '../../replication/replication-protocol.ts';
 import type { ProcessMemory } from '../../features/feature-host.ts';
 import type { StateMachineFactory } from '../../state/state-machine.ts';
@@ -59,7 +60,7 @@ export interface HostOptions {
   readonly address: Address;
   readonly layout: Layout;
   readonly settings: Settings;
-  readonly protocols: ProtocolTable;
+  readonly protocols: ProtocolTable<HostedReplica>;
   readonly createMachine: StateMachineFactory;
   readonly measures: NodeMeasures;
   /** Persists a newer layout, then calls `done`. */

@@ -77,7 +77,7 @@ export class NodeFitness {
 
   /** A replica without a log has nothing to catch up with. */
   isCaughtUp(replica: GroupReplica): boolean {
-    if (replica.log === undefined) return true;
+    if (replica.view.log === undefined) return true;
     const progress = this.#progress.get(replica);
     return progress?.catchUp.isCaughtUp === true && this.#isFresh(progress.reportedIn, this.#clock.monotonicMs());
   }
@@ -99,7 +99,7 @@ export class NodeFitness {
       const own = members.includes(host.self) ? replica : undefined;
       // A learner sends no heartbeat for its group, and is part of no quorum.
       const votes = (node: NodeId): boolean =>
-        own?.log === undefined
+        own?.view.log === undefined
           ? host.answers(node)
           : node === host.self
             ? own.heartbeat() !== undefined
@@ -122,7 +122,7 @@ export class NodeFitness {
       this.#progress.delete(replica);
       return false;
     }
-    const position = replica.position(answers);
+    const position = replica.core.position(answers);
     if (position === undefined) return false;
     let progress = this.#progress.get(replica);
     if (progress === undefined || !this.#isFresh(progress.reportedIn, nowMs)) {

@@ -234,7 +234,7 @@ export class NodeLoop {
     this.#startCommit();
     this.#ports.endTurn();
     this.#flushOutbox();
-    while (this.#dueToApply.length > 0) this.#dueToApply.pop()?.applyNow();
+    while (this.#dueToApply.length > 0) this.#dueToApply.pop()?.core.applyNow();
     this.#ports.measures.turnDuration.observe(this.#secondsSince(startedMs));
     this.#running = false;
     if (this.#awake.size > 0) this.schedule();
@@ -270,7 +270,7 @@ export class NodeLoop {
     const batched = replica.serves && this.#ports.hasSingleLeader() ? this.#batchedFollower.chooseFor(replica) : 0;
     for (const outgoing of effects.send) this.#sendOf(replica, outgoing, batched);
     if (
-      replica.awaitsDecision(effects.persist !== undefined) &&
+      replica.core.awaitsDecision(effects.persist !== undefined) &&
       this.#decisionRequests.takeRequest(replica.leader, nowMs)
     )
       this.send(replica.leader, { type: 'decision-request' });
@@ -311,7 +311,7 @@ export class NodeLoop {
     for (const [replica, receipt] of batch.receipts) if (isOpen(replica)) replica.input({ type: 'persisted', receipt });
     this.#hurryAll('commit');
     for (const replica of batch.receipts.keys())
-      if (replica.isApplyDue && isOpen(replica)) this.#dueToApply.push(replica);
+      if (replica.core.batchedApply.isBatchFull && isOpen(replica)) this.#dueToApply.push(replica);
     for (const callback of batch.callbacks) callback();
     this.schedule();
   }
@@ -324,12 +324,13 @@ export class NodeLoop {
     const frame = this.#frameTo(to);
     const start = beginReplicaMessage(frame.writer, replica.group);
     const bodyStart = frame.writer.length;
-    const isDecision = replica.writeMessage(frame.writer, message);
-    const mayBatch = to === batched && replica.hasEntriesAt(frame.writer, bodyStart) && !this.isAwaitedBy(to);
+    replica.core.writeMessage(frame.writer, message);
+    const purpose = replica.core.purposeAt(frame.writer.memory, bodyStart);
+    const mayBatch = to === batched && purpose === 'entries' && !this.isAwaitedBy(to);
     frame.writer.endSized(start);
     if (frame.waitsFor === 'turn') return;
     if (mayBatch && this.#batchedFollower.holds(frame.writer.length)) frame.waitsFor = 'batch';
-    else if (!isDecision) this.#hurry(frame);
+    else if (purpose !== 'decision') this.#hurry(frame);
     else if (frame.waitsFor === 'round' && this.isAwaitedBy(to)) frame.waitsFor = 'commit';
   }
 
@@ -373,5 +374,5 @@ function isHeartbeat(message: PeerMessage): boolean {
  * which after a restart is its whole log. Meanwhile the other replicas apply one entry per turn.
  */
 function isUrgent(replica: GroupReplica): boolean {
-  return replica.applied?.isBehind === true && replica.serves;
+  return replica.applied.isBehind && replica.serves;
 }

@@ -93,7 +93,7 @@ export class ReplicaFactory {
   #parentClockOf(group: GroupId): ClockReading | undefined {
     return lineageOf(this.#host.layout(), group)
       .filter((ancestor) => ancestor !== group)
-      .flatMap((ancestor) => this.#host.replicas.get(ancestor)?.readClock() ?? [])
+      .flatMap((ancestor) => this.#host.replicas.get(ancestor)?.core.credit.readClock() ?? [])
       .at(-1);
   }
 
@@ -110,12 +110,12 @@ export class ReplicaFactory {
       mayApply: () => hold?.holds(group) !== true && memory.mayApply(group),
       hostedGroups: () => replicas.size,
       keyHolds: this.#keyHolds,
-      overdueGroups: () => [...replicas.values()].filter(({ logState }) => logState?.hasOverdue === true).length,
+      overdueGroups: () => [...replicas.values()].filter(({ applied }) => applied.hasOverdue).length,
     };
   }
 
   #headerOf(
-    { group, logState, term: { number } }: GroupReplica,
+    { group, applied, term: { number } }: GroupReplica,
     { creditMs, lostMs }: Pick<EntryHeader, 'creditMs' | 'lostMs'>,
   ): EntryHeader {
     const layout = this.#host.layout();
@@ -129,7 +129,7 @@ export class ReplicaFactory {
       creditMs,
       lostMs,
       keptReplyBytesMax,
-      deferred: logState?.coordination?.history.trimmer.uncounted,
+      deferred: applied.coordination?.history.trimmer.uncounted,
       sessionBytesMax,
       ignoresTags: layout.routing === 'key' ? true : undefined,
     };

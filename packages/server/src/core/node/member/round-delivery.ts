@@ -62,6 +62,6 @@ export class RoundDelivery {
   #isCatchingUp(): boolean {
     const { learning, receiver, replicas } = this.#host;
     if (!learning.isEmpty || receiver.isFetching) return true;
-    return [...replicas.values()].some(({ applied, cuts }) => applied?.isBehind === true || cuts?.isWaiting === true);
+    return [...replicas.values()].some(({ applied, cuts }) => applied.isBehind || cuts.isWaiting);
   }
 }

@@ -8,7 +8,7 @@ it('counts each further partition that a node leads after a split as progress, b
   const layout = { epoch: 3, goal: { rebalance: true, partitions: 2 }, formerCounts: [1], groups };
   const idleMsWhileLeading = (led: number[]): number | undefined => {
     nowMs += 1000;
-    const replicas = new Map(led.map((group) => [group, { serves: true, logState: { splits: 1 } }]));
+    const replicas = new Map(led.map((group) => [group, { serves: true, applied: { splits: 1 } }]));
     idle.onHeartbeatRound({ layout, replicas, shadows: {}, copiedBytesOf: () => undefined });
     return idle.stalledForMs(layout.epoch);
   };

@@ -20,7 +20,7 @@ const led = {
   members: [1, 2, 3],
   protocol,
   term: { number: 4, node: 2 },
-  log: undefined,
+  log: { decidedIndex: 0, compactedIndex: 0, logLength: 0, entries: () => [] },
 };
 const replica = (change: Partial<LedGroup> = {}): LedGroup => ({ ...led, ...change });
 

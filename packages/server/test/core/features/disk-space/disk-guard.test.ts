@@ -43,7 +43,8 @@ function rig(low: readonly number[], down: readonly number[] = [], behind: reado
     healthy: true,
     members: [1, 2, 3],
     protocol: { traits: { leader: 'one' } },
-    logState: { isRepeat: () => (stateStorage.get(1, key), group.isRepeat), expiryPacer },
+    hasState: true,
+    applied: { isRepeat: () => (stateStorage.get(1, key), group.isRepeat), expiryPacer },
     submit: (_: GroupRequest, waiter: Waiter) => waiter.reply(group.confirmation),
   } as unknown as GroupReplica;
   const flusher = { unwrittenBytes: 0, flushAll: (done: () => void) => done(), trimLogs: () => undefined };

@@ -36,9 +36,9 @@ class Node {
 
   open(group: GroupId, purge: number, ageMs = 0): void {
     const purges = { latest: purge, completed: purge, isSweeping: false, logMs: 0 };
-    const logState = { index: INDEX, revision: 50, logMs: ageMs, coordination: { purges } };
+    const applied = { index: INDEX, revision: 50, logMs: ageMs, coordination: { purges } };
     const log = { compactedIndex: 0, acceptedIndexOf: () => this.follower.acceptedIndex };
-    this.replicas.set(group, { group, healthy: true, hosts: [2], log, logState } as unknown as GroupReplica);
+    this.replicas.set(group, { group, healthy: true, hosts: [2], log, applied } as unknown as GroupReplica);
   }
 
   restart(): Eraser {
@@ -153,7 +153,7 @@ it('doubles the pause after a lack of space up to ten minutes, and starts over f
   expect([node.run(11 * MINUTE), node.run(60 * MINUTE), node.retries]).toEqual([7, 13, 12]);
   expect(node.eraser.status?.lacksSpace).toBe(true);
   node.hasSpace = true;
-  Object.assign(node.replicas.get(1)?.logState?.coordination?.purges ?? {}, { latest: 20, completed: 20 });
+  Object.assign(node.replicas.get(1)?.applied.coordination?.purges ?? {}, { latest: 20, completed: 20 });
   expect([node.run(SECOND), node.retries, node.eraser.status?.lacksSpace]).toEqual([14, 12, false]);
 });
 

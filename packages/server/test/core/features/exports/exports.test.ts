@@ -26,7 +26,15 @@ function coldExport() {
     readOwnReplica: (_, waiter) => waiter.reply({ type: 'page', entries: [], count: 0, next: undefined, served }),
     flusher: { flushAll: (done) => done() },
     logStorage: { isFull: false },
-    replicas: new Map([[GROUP, { applied: { entryOf: (record) => replica.state.machine.entryOf(record) } }]]),
+    replicas: new Map([
+      [
+        GROUP,
+        {
+          hasState: true,
+          applied: { splits: 0, logMs: 0, entryOf: (record) => replica.state.machine.entryOf(record) },
+        },
+      ],
+    ]),
   };
   const exports = new Exports(host);
   const replies: string[] = [];
@@ -68,7 +76,7 @@ it('waits 20 s for a large transaction, and takes no view between two of its par
   storage.load();
   const groups = new LoneGroups();
   const flushes: (() => void)[] = [];
-  host.replicas.get(GROUP).logState = groups.replica(1).logState;
+  host.replicas.get(GROUP).applied.coordination = groups.replica(1).applied.coordination;
   host.flusher.flushAll = (done) => flushes.push(done);
   const plant = (key) => groups.plant(1, prepare([step.put(key, 'v')], [], { kind: 'part' }));
   const finish = (part) => {
@@ -85,4 +93,11 @@ it('waits 20 s for a large transaction, and takes no view between two of its par
   finish(second);
   flushes.pop()?.();
   expect(replies).toEqual(['a,b', 'revision']);
+});
+
+it('refuses to export a group whose protocol keeps its keys outside the applied state', () => {
+  const { exports, replies, responder, host } = coldExport();
+  host.replicas.get(GROUP).hasState = false;
+  exports.start({ group: GROUP, splits: 0 }, responder);
+  expect(replies).toEqual(['refused']);
 });

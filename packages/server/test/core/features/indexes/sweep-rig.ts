@@ -70,7 +70,7 @@ export class SweepRig extends SnapshotRig {
   get backlog(): { marks: number; orphans: number; registrations: number } {
     const total = { marks: 0, orphans: 0, registrations: 0 };
     for (const group of this.groups) {
-      const { backlog, registrations } = this.#leader(group).logState!.coordination!.indexes;
+      const { backlog, registrations } = this.#leader(group).applied.coordination!.indexes;
       total.marks += backlog.marks;
       total.orphans += backlog.orphans;
       total.registrations += registrations.length;

@@ -29,7 +29,7 @@ it('all replicas of an idle group evict sessions once they exceed the smallest b
   const sessionsAfter = (count: number): unknown[] => {
     Array.from({ length: count }, open);
     cluster.run(500);
-    return cluster.ids.map((node) => (replicaAt(node)?.logState?.sessionBytes ?? 0) / 512);
+    return cluster.ids.map((node) => (replicaAt(node)?.applied.sessionBytes ?? 0) / 512);
   };
   // The group uses the share of the other.
   expect(sessionsAfter(16)).toEqual([16, 16, 16]);
@@ -63,7 +63,7 @@ it("refuses lease growth beyond a follower's memory, but accepts puts, renewals 
 it('gives each group a share of a small budget for kept replies and for sessions', () => {
   const limits = { ...defaultLimits };
   const replicas = new Map(
-    Array.from({ length: 13 }, (_, group) => [group, { group, hosts: [1, 2], logState: { sessionBytes: 512 } }]),
+    Array.from({ length: 13 }, (_, group) => [group, { group, hosts: [1, 2], applied: { sessionBytes: 512 } }]),
   );
   const host = {
     self: 1,
@@ -86,7 +86,7 @@ it('gives each group a share of a small budget for kept replies and for sessions
 });
 
 it('marks a host as full by the estimated lease size only if it is down or has a smaller budget', () => {
-  const replicas = new Map([[1, { group: 1, hosts: [1, 2], logState: { leaseBytes: 2 * MIB } }]]);
+  const replicas = new Map([[1, { group: 1, hosts: [1, 2], applied: { leaseBytes: 2 * MIB } }]]);
   let isUp = true;
   const host = {
     self: 1,
@@ -110,12 +110,12 @@ it('marks a host as full by the estimated lease size only if it is down or has a
 });
 
 it("counts the registered indexes against a smaller host's memory for leases", () => {
-  const logState = { leaseBytes: MIB / 2, coordination: { indexes: { bytes: 0 } } };
+  const applied = { leaseBytes: MIB / 2, coordination: { indexes: { bytes: 0 } } };
   const host = {
     self: 1,
     isAlive: () => true,
     settings: settingsWith({}),
-    replicas: new Map([[1, { group: 1, hosts: [1, 2], logState }]]),
+    replicas: new Map([[1, { group: 1, hosts: [1, 2], applied }]]),
     quietRounds: { isQuiet: false },
     layout: () => ({ groups: [], nodes: [{ id: 1 }, { id: 2 }] }),
     send: vi.fn(),
@@ -123,7 +123,7 @@ it("counts the registered indexes against a smaller host's memory for leases", (
   const budgets = new MemberBudgets({ ...host, memory: { isFull: false, leaseBytesMax: 9 * MIB } });
   budgets.onReport(2, { type: 'memory', sessionBytes: MIB, leaseBytes: MIB, partBytes: MIB, isFull: false });
   const fullHostWith = (bytes: number): number | undefined => {
-    logState.coordination.indexes.bytes = bytes;
+    applied.coordination.indexes.bytes = bytes;
     budgets.onHeartbeatRound();
     return budgets.limitsOf(1)?.fullHost;
   };

@@ -31,7 +31,7 @@ function rig() {
   const admits = (command: Command, { group = 1, keptReplyBytes = 0, leaseBytes = 0 } = {}): boolean => {
     const commands = encodeCommands([{ sequence: 0, command }]);
     const request = { type: 'execute', group, session: 1, floor: 0, commands } as const;
-    return guard.refusalOf({ logState: { keptReplyBytes, leaseBytes } as LogState }, request) === undefined;
+    return guard.refusalOf({ applied: { keptReplyBytes, leaseBytes } as LogState }, request) === undefined;
   };
   return { host, guard, admits };
 }
@@ -108,7 +108,7 @@ test('full memory refuses a new lease to a token that holds 64, but not to one t
   const [{ host, guard }, group] = [rig(), new Rig()];
   host.memory.isFull = true;
   for (let lease = 1; lease <= 64; lease += 1) group.run(grant(lease), 7);
-  const replica = { logState: { leaseBytes: 2 ** 30, coordination: group.state.coordination } };
+  const replica = { applied: { leaseBytes: 2 ** 30, coordination: group.state.coordination } };
   const codeOf = (principal: number) =>
     guard.refusalOf(replica, { ...execute([grant(99)]), group: 1, principal })?.code;
   expect([0, 7, 8].map(codeOf)).toEqual(['busy', 'busy', undefined]);
@@ -122,7 +122,7 @@ test('full memory refuses a new lease to a token that holds 64, but not to one t
 test('full memory refuses a new index to a token that has registered many, with a code that ends its wait', () => {
   const [{ host, guard }, group] = [rig(), new Rig()];
   const register = (bucket: number): Command => ({ type: 'index-register', key: encodeUtf8(`${bucket}#index#ua,`) });
-  const replica = { logState: { leaseBytes: 0, coordination: group.state.coordination } };
+  const replica = { applied: { leaseBytes: 0, coordination: group.state.coordination } };
   const reasonFor = (bucket: number, principal: number) => {
     const refused = guard.refusalOf(replica, { ...execute([register(bucket)]), group: 1, principal });
     return refused && reasonOf(refused);

@@ -14,7 +14,8 @@ function countingLeader() {
   const replica = {
     serves: true,
     term: { number: 1 },
-    logState: { coordination: { keys: { without: () => new Map() } }, isRepeat: () => false },
+    hasState: true,
+    applied: { coordination: { keys: { without: () => new Map() } }, isRepeat: () => false },
     submit: ({ type }, waiter) => waiter.reply({ type }),
   };
   const guard = new QuotaGuard({

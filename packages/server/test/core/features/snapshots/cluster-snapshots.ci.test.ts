@@ -166,7 +166,7 @@ describe('the barrier', () => {
     rig.cluster.until(() => rig.held.some(({ message }) => isStep(message, 'pause')));
     logStorage.commits.later = (finish) => void rig.cluster.clock.setTimer(60, finish);
     rig.put(2, 'decided');
-    rig.cluster.until(() => node.group(2)!.log!.decidedIndex > node.group(2)!.logState!.index);
+    rig.cluster.until(() => node.group(2)!.log!.decidedIndex > node.group(2)!.applied.index);
     rig.deliverHeld();
     expect(rig.values(opening.wait())).toBe('old decided');
   });
@@ -365,7 +365,7 @@ describe('a renewal during a pause', () => {
   it('stays in effect under the next leader if the one that answered dies', () => {
     const { rig, send } = paused(400);
     const deadlineAt = (node: number) =>
-      rig.cluster.server(node).node.group(1)!.logState!.coordination!.leases.get(leaseId(1))!.deadlineMs;
+      rig.cluster.server(node).node.group(1)!.applied.coordination!.leases.get(leaseId(1))!.deadlineMs;
     const renewal = send(renew(1));
     rig.cluster.until(() => renewal() !== undefined);
     const unrenewedMs = deadlineAt(rig.leaderOf(1));

@@ -76,7 +76,7 @@ it('limits the open snapshots of a node even if they share their pins', () => {
 
 it('flushes for large entries that change nothing, so that the log can be trimmed', () => {
   const rig = new SnapshotRig(3, { settings: settingsWith({ limits: { flushBytes: 10_000 } }) });
-  const state = rig.cluster.server(rig.leaderOf(1)).node.group(1)?.logState;
+  const state = rig.cluster.server(rig.leaderOf(1)).node.group(1)?.applied;
   const key = rig.key(1);
   const operations = [
     { type: 'put', key, value: new Uint8Array(30_000), expiry: NO_EXPIRY },

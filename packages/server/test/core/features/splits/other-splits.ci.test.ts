@@ -64,7 +64,7 @@ describe('after a split', () => {
   it('a transaction across the heirs commits, and leaves no intent or commit record', () => {
     const keys = [3, 1, 4].map((group) => keyIn(cluster, group));
     expect(gist(cluster.write(distributed(keys.map((key) => step.put(key, key)))))).toBe('committed');
-    const tables = [1, 2, 3, 4].map((group) => cluster.replica(cluster.leaderOf(group), group).logState.coordination);
+    const tables = [1, 2, 3, 4].map((group) => cluster.replica(cluster.leaderOf(group), group).applied.coordination);
     cluster.nodes.until(() => tables.every(({ intents, decisions }) => intents.size + decisions.size === 0));
     cluster.expectDivided();
   });

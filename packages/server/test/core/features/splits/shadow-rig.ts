@@ -123,8 +123,7 @@ export class ShadowRig {
     const splitsOf = () => this.splits;
     replicas.set(PARENT, {
       group: PARENT,
-      applied: this.state,
-      logState: { coordination: { history: { table: {} } } },
+      applied: Object.assign(this.state, { coordination: { history: { table: {} } } }),
       input() {},
       get splits() {
         return splitsOf();

@@ -273,7 +273,7 @@ describe('the cut', () => {
   it('leaves a child alone that the node has', () => {
     const rig = readyRig();
     rig.storage.write(2, [{ key: mapKeyToBytes(keyOf.key('own')), value: valueOf(1) }]);
-    rig.replicas.set(2, { group: 2 });
+    rig.replicas.set(2, { group: 2, applied: {} });
     rig.cut([1, 2]);
     expect([...asMap(rig.storage.dump(2)).keys()]).toEqual([keyOf.key('own')]);
   });

@@ -42,7 +42,7 @@ class Client {
   /** The intents and commit records of all running replicas. */
   get leftovers(): number {
     const all = this.#cluster.layout.groups.flatMap(({ id }) => this.#replicas(id));
-    const tables = all.flatMap(([, { logState }]) => logState?.coordination ?? []);
+    const tables = all.flatMap(([, { applied }]) => applied.coordination ?? []);
     return tables.reduce((sum, { intents, decisions }) => sum + intents.size + decisions.size, 0);
   }
 

@@ -25,7 +25,7 @@ function start() {
     caller.ask(toGroup({ type: 'execute', group: 1, session, floor: 0, after: 0, commands }));
     return logStorage.commitCount - before;
   }
-  const intents = () => [2, 3].map((group) => node.group(group).logState.coordination.intents.size);
+  const intents = () => [2, 3].map((group) => node.group(group).applied.coordination.intents.size);
   return { cluster, caller, transact, intents };
 }
 

@@ -97,7 +97,7 @@ export class LoneGroups {
   }
 
   tables(group: GroupId): Tables {
-    return this.replica(group).logState?.coordination?.tables as Tables;
+    return this.replica(group).applied.coordination?.tables as Tables;
   }
 
   /** The number of intents of each group. */

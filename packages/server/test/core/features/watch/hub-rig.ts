@@ -15,8 +15,10 @@ import { WireClient } from './wire-client.ts';
 
 export interface FakeReplica {
   readonly sink: ChangeSink;
-  readonly applied: { revision: Version; readonly isBeingReplaced: boolean };
-  readonly logState: {
+  readonly hasState: true;
+  readonly applied: {
+    revision: Version;
+    readonly isBeingReplaced: boolean;
     splits: number;
     readonly coordination: {
       readonly intents: LockSet;
@@ -96,8 +98,13 @@ export class HubRig {
   open(group: GroupId, revision: Version): void {
     const create = (sink: ChangeSink): FakeReplica => ({
       sink,
-      applied: { revision, isBeingReplaced: false },
-      logState: { splits: 0, coordination: { intents: new LockSet(), history: { view: undefined } } },
+      hasState: true,
+      applied: {
+        revision,
+        isBeingReplaced: false,
+        splits: 0,
+        coordination: { intents: new LockSet(), history: { view: undefined } },
+      },
       leader: undefined,
     });
     this.#replicas.set(group, this.hub.openGroup(group, create));
@@ -136,14 +143,14 @@ export class HubRig {
 
   /** Applies a prepare in the current turn, and returns the function that applies its finish. */
   prepare(changes: readonly PreparedChange[], group: GroupId = 1): (isCommitted: boolean) => void {
-    const { sink, applied, logState } = this.replica(group);
+    const { sink, applied } = this.replica(group);
     const revision = applied.revision + 1;
     const locks = { shared: [], exclusive: changes.map(({ key }) => keyLock(key)) };
-    logState.coordination.intents.add(revision, locks);
+    applied.coordination.intents.add(revision, locks);
     sink.prepared(revision, changes);
     this.advanceTo(revision, group);
     return (isCommitted) => {
-      logState.coordination.intents.remove(revision, locks);
+      applied.coordination.intents.remove(revision, locks);
       sink.finished(revision, isCommitted);
       this.advanceTo(applied.revision + 1, group);
     };

@@ -99,7 +99,7 @@ describe('a start at or above an intent on its target', () => {
 
 describe('a large commit', () => {
   function record(rig: HubRig, first: number, last: number): void {
-    rig.replica().logState.coordination.largeCommits = {
+    rig.replica().applied.coordination.largeCommits = {
       overlapping: (from, to) => (last > from && first <= to ? [{ first, last }] : undefined),
     };
   }

@@ -281,7 +281,7 @@ describe('a cut', () => {
     const client = rig.connect();
     const [live, starting] = [client.watch(prefix(''), { 1: 0 }), client.watch(prefix(''), { 1: 1 })];
     rig.clock.settle();
-    rig.replica().logState.splits = 1;
+    rig.replica().applied.splits = 1;
     rig.put('later');
     const late = client.watch(prefix(''), { 1: 0 });
     rig.clock.advance(10);
@@ -293,7 +293,7 @@ describe('a cut', () => {
     const client = rig.connect();
     const early = client.watch(prefix(''), { 1: 0 }, undefined, 1);
     rig.clock.settle();
-    rig.replica().logState.splits = 1;
+    rig.replica().applied.splits = 1;
     const served = client.watch(prefix(''), { 1: 0 }, undefined, 1);
     rig.put('later');
     rig.clock.settle();

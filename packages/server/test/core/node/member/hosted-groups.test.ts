@@ -29,6 +29,7 @@ import {
   UnknownProtocol,
   writePeerMessage,
 } from '../../../../src/core/index.ts';
+import { adaptAll } from '../../../../src/core/lab/adapter.ts';
 import type { CommitCount } from '../../../../src/core/messages/peer-protocol.ts';
 import { PeerCommits } from '../../../../src/core/cluster/peers/peer-commits.ts';
 import { NodeLoop } from '../../../../src/core/node/member/node-loop.ts';
@@ -81,7 +82,7 @@ class Rig {
       address: { host: 'h', port: 1001 },
       layout,
       settings: defaultSettings,
-      protocols: table,
+      protocols: adaptAll(table),
       createMachine,
       measures,
       onLayout: (newer, done) => this.layouts.push({ layout: newer, done }),

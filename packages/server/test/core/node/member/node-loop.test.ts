@@ -336,9 +336,8 @@ describe('a decide message', () => {
   function decided(isCommitting = true, askingPeers = [2, 3]) {
     const rig = new Rig();
     for (const peer of askingPeers) rig.loop.onDecisionRequest(peer);
-    const replica = rig.groups.get(2)?.replica as GroupReplica;
-    const write = replica.writeMessage.bind(replica);
-    replica.writeMessage = (writer, message) => write(writer, message) || text(message as Uint8Array) === 'decide';
+    const { core } = rig.groups.get(2)?.replica as GroupReplica;
+    core.purposeAt = (bytes, start) => (text(bytes.subarray(start, start + 6)) === 'decide' ? 'decision' : 'other');
     if (isCommitting) rig.turn(1, { persist: persist(1, 1, 0), sendAfterPersist: [to(2, 'accepted')] });
     rig.turn(2, { send: [to(2, 'decide'), to(3, 'decide')] });
     return rig;

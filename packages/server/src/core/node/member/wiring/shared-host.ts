@@ -30,7 +30,6 @@ export function sharedHostOf({ ports, options, loop, upcalls }: Wiring, membersh
     replicas,
     layout: (): Layout => layouts.current,
     applied: (group: GroupId) => replicas.get(group)?.applied,
-    logState: (group: GroupId) => replicas.get(group)?.logState,
     send: (to: NodeId, message: PeerMessage): void => loop.send(to, message),
     sendToLeader: upcalls.sendToLeader,
     heartbeatDelayMs: () => heartbeats.delayMs,
