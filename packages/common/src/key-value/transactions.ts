@@ -82,9 +82,9 @@ export type TransactionOperation =
   | { readonly type: 'expire'; readonly key: Uint8Array; readonly expiry: Expiry }
   | IndexOperation;
 
-/** A transaction, or one group's share of it. @internal */
+/** A transaction, or one group's branch of it. @internal */
 export interface Steps {
-  /** The first key that the checks and operations name. It routes the transaction, and a share keeps it. */
+  /** The first key that the checks and operations name. It routes the transaction, and a branch keeps it. */
   readonly key: Uint8Array;
   readonly checks: readonly TransactionCheck[];
   readonly operations: readonly TransactionOperation[];
@@ -389,14 +389,14 @@ function transactionProblem(command: Steps, limits: KeyLimits): Problem | undefi
   const excess = ordinaryExcess(command);
   return excess === undefined || !namesHiddenKey(command)
     ? (stepsProblem(command, limits) ?? excess)
-    : shareProblem(command, limits);
+    : branchProblem(command, limits);
 }
 
 /**
- * Returns why a group's share is invalid, if it is. Applies the limits of an extended transaction, because a group's
- * share of one need not contain the hidden key that qualifies it.
+ * Returns why a group's branch is invalid, if it is. Applies the limits of an extended transaction, because a group's
+ * branch of one need not contain the hidden key that qualifies it.
  */
-export function shareProblem(command: Steps, limits: KeyLimits): Problem | undefined {
+export function branchProblem(command: Steps, limits: KeyLimits): Problem | undefined {
   const bytes = keysOfSteps(command).reduce((sum, { length }) => sum + extendedOverheadOf(length), dataBytes(command));
   const stepsMax = EXTENDED_TRANSACTION_STEPS_MAX;
   return stepsProblem(command, limits) ?? excessOf(command, bytes, stepsMax, stepsMax, EXTENDED_TRANSACTION_BYTES_MAX);

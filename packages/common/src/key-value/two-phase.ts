@@ -22,13 +22,13 @@ import type { Committed, Rejected, Steps } from './transactions.ts';
 import {
   groupsOfSteps,
   readSteps,
-  shareProblem,
+  branchProblem,
   skipSteps,
   stepsDefinition,
   transactionResults,
 } from './transactions.ts';
 
-/** The outcome of a transaction, or of one group's share of it. @internal */
+/** The outcome of a transaction, or of one group's branch of it. @internal */
 export type TransactionOutcome = Committed | Rejected | Failed;
 
 /** Names an intent: its group, and the revision of its `prepare`. @internal */
@@ -37,7 +37,7 @@ export interface IntentId {
   readonly revision: Version;
 }
 
-/** For each check and each operation of a transaction, the number of the share that has it. @internal */
+/** For each check and each operation of a transaction, the number of the branch that has it. @internal */
 export interface Owners {
   readonly checks: readonly number[];
   readonly operations: readonly number[];
@@ -56,11 +56,11 @@ export interface DistributedCommand extends Steps {
   readonly yields?: true;
 }
 
-const shareKinds = ['netted', 'part'] as const;
+const branchKinds = ['netted', 'part'] as const;
 /** @internal */
-export type ShareKind = (typeof shareKinds)[number];
+export type BranchKind = (typeof branchKinds)[number];
 
-/** Evaluates a group's share, and stores the result as an intent. @internal */
+/** Evaluates a group's branch, and stores the result as an intent. @internal */
 export interface PrepareCommand extends Steps {
   readonly type: 'prepare';
   readonly home: GroupId;
@@ -71,14 +71,14 @@ export interface PrepareCommand extends Steps {
    */
   readonly ageMs: number | undefined;
   /**
-   * The kind of share. No quota refuses a `netted` share, or a `part` of a large transaction, because home judges their
-   * sum.
+   * The kind of branch. No quota refuses a `netted` branch, or a `part` of a large transaction, because home judges
+   * their sum.
    */
-  readonly kind?: ShareKind | undefined;
+  readonly kind?: BranchKind | undefined;
 }
 
 /**
- * Evaluates home's share and decides the transaction. It takes the place of the `distributed` command in the client's
+ * Evaluates home's branch and decides the transaction. It takes the place of the `distributed` command in the client's
  * session.
  *
  * @internal
@@ -86,11 +86,11 @@ export interface PrepareCommand extends Steps {
 export interface DecideCommand extends Steps {
   readonly type: 'decide';
   readonly base: Version;
-  /** The intents and the merged outcome of all other shares. */
+  /** The intents and the merged outcome of all other branches. */
   readonly others: Verdict;
-  /** 0 for home's share, 1 for the others. */
+  /** 0 for home's branch, 1 for the others. */
   readonly owners: Owners;
-  /** The keys of the other shares, if the result is stored for an idempotency key. */
+  /** The keys of the other branches, if the result is stored for an idempotency key. */
   readonly otherKeys?: readonly Uint8Array[] | undefined;
 }
 
@@ -128,7 +128,7 @@ export interface ResolveCommand {
   readonly key: Uint8Array;
   readonly group: GroupId;
   /** The kind of the intents: `part` if they are parts. */
-  readonly kind?: ShareKind | undefined;
+  readonly kind?: BranchKind | undefined;
   readonly intents: readonly { readonly revision: Version; readonly base: Version }[];
 }
 
@@ -210,7 +210,7 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
     ...stepsDefinition,
     ...internal,
     tag: 17,
-    problem: shareProblem,
+    problem: branchProblem,
     write: (writer, command) => {
       writeOptionalUint(writeKindAndGroup(writer, command.kind, command.home).uint(command.base), command.ageMs);
       stepsDefinition.write(writer, command);
@@ -234,7 +234,7 @@ export const twoPhaseCommands: CommandDefinitions<TwoPhaseCommand> = {
     ...stepsDefinition,
     ...internal,
     tag: 18,
-    problem: shareProblem,
+    problem: branchProblem,
     write: (writer, command) => {
       const { base, others, owners, otherKeys } = command;
       twoPhaseResults.verdict.write(writer.uint(base), others);
@@ -378,18 +378,18 @@ function readRevisions(reader: Reader): Version[] {
 }
 
 /**
- * Writes a group, and its kind of share if it has one. A kind precedes the group, after a 0, which is no data group.
+ * Writes a group, and its kind of branch if it has one. A kind precedes the group, after a 0, which is no data group.
  *
  * @internal
  */
-export function writeKindAndGroup(writer: Writer, kind: ShareKind | undefined, group: GroupId): Writer {
-  return (kind === undefined ? writer : writer.uint(0).u8(shareKinds.indexOf(kind))).uint(group);
+export function writeKindAndGroup(writer: Writer, kind: BranchKind | undefined, group: GroupId): Writer {
+  return (kind === undefined ? writer : writer.uint(0).u8(branchKinds.indexOf(kind))).uint(group);
 }
 
 /** @internal */
-export function readKindAndGroup(reader: Reader): [ShareKind | undefined, GroupId] {
+export function readKindAndGroup(reader: Reader): [BranchKind | undefined, GroupId] {
   const group = reader.uint(PARTITIONS_MAX);
-  return group === 0 ? [readKind(reader, shareKinds), readDataGroup(reader)] : [undefined, group];
+  return group === 0 ? [readKind(reader, branchKinds), readDataGroup(reader)] : [undefined, group];
 }
 
 /**

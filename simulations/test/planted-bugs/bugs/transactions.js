@@ -106,7 +106,7 @@ export const transactionBugs = [
   ),
   mutant(
     'vote-against-ignored',
-    'Home writes its share although another share was rejected.',
+    'Home writes its branch although another branch was rejected.',
     'decide',
     "outcome.type === 'committed' &&",
     '',

@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import type { GroupId, Version } from '@kvorum/common';
 import { isHidden, nameStartOf, pluralize, textTable } from '@kvorum/common/internal';
 import type { Unreadable } from './replayed-group.ts';
-import type { DoubtfulWrite, Share } from './transactions.ts';
+import type { DoubtfulWrite, Branch } from './transactions.ts';
 
 export interface Salvaged {
   readonly file: string;
@@ -30,7 +30,7 @@ export interface Salvaged {
   readonly hasUnfinishedRestore: boolean;
   readonly tokens: 'saved' | 'omitted' | 'none';
   readonly inDoubt: readonly DoubtfulWrite[];
-  readonly tornTransactions: readonly Share[];
+  readonly tornTransactions: readonly Branch[];
   readonly tornCollections: readonly Uint8Array[];
   readonly damage: readonly string[];
   /** The directories without a usable replica. */
@@ -67,8 +67,8 @@ export function gapsOf(salvaged: Salvaged): string[] {
   if (!salvaged.isMetadataComplete)
     gaps.push('MAY BE MISSING: the latest changes of quotas and tokens, including revocations.');
   if (tornTransactions.length > 0) {
-    const shares = tornTransactions.map(({ group, revision }) => `group ${group} at revision ${revision}`);
-    gaps.push(`TORN: committed transactions lack their part in ${listed(shares)}.`);
+    const branches = tornTransactions.map(({ group, revision }) => `group ${group} at revision ${revision}`);
+    gaps.push(`TORN: committed transactions lack their part in ${listed(branches)}.`);
   }
   if (tornCollections.length > 0)
     gaps.push(`TORN: these large Redis collections lack their members: ${listed(tornCollections.map(keyName))}.`);

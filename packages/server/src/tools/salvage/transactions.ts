@@ -11,14 +11,14 @@ import { applyCommitted } from '../../core/features/snapshots/pinned-group.ts';
 import type { ReplayedGroup } from './replayed-group.ts';
 
 /** The part of a transaction in one group. */
-export interface Share {
+export interface Branch {
   readonly group: GroupId;
   readonly home: GroupId;
   /** The revision of its prepare in `group`. */
   readonly revision: Version;
 }
 
-export interface DoubtfulWrite extends Share {
+export interface DoubtfulWrite extends Branch {
   readonly operation: 'put' | 'delete' | 'touch';
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
@@ -27,7 +27,7 @@ export interface DoubtfulWrite extends Share {
 
 export interface Settlement {
   readonly inDoubt: readonly DoubtfulWrite[];
-  readonly torn: readonly Share[];
+  readonly torn: readonly Branch[];
 }
 
 export function settleTransactions(groups: ReadonlyMap<GroupId, ReplayedGroup>): Settlement {
@@ -40,12 +40,12 @@ export function settleTransactions(groups: ReadonlyMap<GroupId, ReplayedGroup>):
     const { group } = replayed.tables;
     applyCommitted(replayed.tables, commits);
     for (const { home, revision, writes } of replayed.tables.intents) {
-      const share = { group, home, revision };
-      if (committed.has(nameOf(share)) || (replayed.isComplete && groups.get(home)?.isComplete === true)) continue;
+      const branch = { group, home, revision };
+      if (committed.has(nameOf(branch)) || (replayed.isComplete && groups.get(home)?.isComplete === true)) continue;
       for (const { key, record } of writes.filter((write) => replayed.holds(write.key))) {
         const value = record?.version === revision ? record.value : undefined;
         const operation = record === undefined ? 'delete' : value === undefined ? 'touch' : 'put';
-        inDoubt.push({ ...share, operation, key, value, ttlMs: record && replayed.remainingMs(record) });
+        inDoubt.push({ ...branch, operation, key, value, ttlMs: record && replayed.remainingMs(record) });
       }
     }
   }
@@ -55,6 +55,6 @@ export function settleTransactions(groups: ReadonlyMap<GroupId, ReplayedGroup>):
   return { inDoubt, torn };
 }
 
-function nameOf({ group, home, revision }: Share): string {
+function nameOf({ group, home, revision }: Branch): string {
   return `${group} ${home} ${revision}`;
 }

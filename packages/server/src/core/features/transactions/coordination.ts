@@ -2,19 +2,19 @@
  * Takes one transaction across groups through two-phase commit, at the leader of its home.
  * docs/internals/transactions.md describes the protocol.
  *
- * 1. The first attempt prepares all other shares at once, and no prepare waits.
- * 2. After a conflict, an attempt prepares all shares, home's too, in the order of their groups, and each prepare waits
- *    for its locks. Only the first waits for a reservation, and briefly. If that is not enough, the last attempt waits
- *    for a gap between reservations in every group. A transaction that yields is rejected instead: the holder would
- *    fail its checks, and its client can reserve too.
+ * 1. The first attempt prepares all other branches at once, and no prepare waits.
+ * 2. After a conflict, an attempt prepares all branches, home's too, in the order of their groups, and each prepare
+ *    waits for its locks. Only the first waits for a reservation, and briefly. If that is not enough, the last attempt
+ *    waits for a gap between reservations in every group. A transaction that yields is rejected instead: the holder
+ *    would fail its checks, and its client can reserve too.
  * 3. `decide` goes only to this node's replica. A forwarded copy could be executed after another one was refused.
  * 4. An intent is dropped only if `decide` was never proposed, or was applied and did not commit that intent. If its
  *    outcome is unknown, the participants resolve their intents themselves.
  * 5. Before a refusal, the session and the idempotency key are looked up through the log: an earlier request may have
  *    committed.
- * 6. If a quota refuses a share, other shares may free as much. So the next attempts are netted: home alone judges
+ * 6. If a quota refuses a branch, other branches may free as much. So the next attempts are netted: home alone judges
  *    their sum.
- * 7. A wide transaction has too many shares to prepare them one by one, or to start over at each conflict. All its
+ * 7. A wide transaction has too many branches to prepare them one by one, or to start over at each conflict. All its
  *    attempts are ordered, but each prepare that waits is followed by growing strides of prepares that do not. At a
  *    conflict it drops its intents in the later groups, and waits there. So it too waits only while it holds no later
  *    group.
@@ -60,8 +60,8 @@ import { mergeOutcomes } from '../../state/commands/merge-outcomes.ts';
 import type { Finisher } from './finisher.ts';
 import type { DecideRequest } from './intent-uses.ts';
 import { askIntentUses } from './intent-uses.ts';
-import type { Share, Shares } from './shares.ts';
-import { divide, homeOrOthers, keysOf, withoutHome } from './shares.ts';
+import type { Branch, Branches } from './branches.ts';
+import { divide, homeOrOthers, keysOf, withoutHome } from './branches.ts';
 import type { TransactionHost } from './transaction-host.ts';
 
 /** A client's request, decoded. */
@@ -91,13 +91,13 @@ export interface Vote {
  * overtakes it.
  */
 const ATTEMPTS_MAX = 3;
-/** The shares in the first stride of rule 7, and the factor by which each further one grows. */
+/** The branches in the first stride of rule 7, and the factor by which each further one grows. */
 const STRIDE = 12;
 
 export class Coordination {
   readonly #dependencies: CoordinationDependencies;
   #transaction: Transaction;
-  readonly #shares: Shares;
+  readonly #branches: Branches;
   readonly #home: GroupReplica;
   readonly #done: (reply: GroupReply) => void;
   #attempts = 0;
@@ -119,7 +119,7 @@ export class Coordination {
     this.#dependencies = dependencies;
     this.#transaction = transaction;
     const layout = layoutAfter(dependencies.host.layout(), transaction.request.splits ?? 0);
-    this.#shares = divide(layout, home.group, transaction.command);
+    this.#branches = divide(layout, home.group, transaction.command);
     this.#home = home;
     this.#done = done;
   }
@@ -130,7 +130,7 @@ export class Coordination {
   }
 
   #isWide(): boolean {
-    return this.#shares.shares.length > NARROW.partitionsMax;
+    return this.#branches.branches.length > NARROW.partitionsMax;
   }
 
   /** The client's reservation, or a derived id. One that two transactions share by chance costs one of them a retry. */
@@ -146,18 +146,18 @@ export class Coordination {
     this.#base = this.#home.applied.revision;
     this.#votes.clear();
     this.#strode.clear();
-    const { shares } = this.#shares;
-    if (this.#attempts === 1 && !this.#isWide()) this.#prepareAtOnce(shares.slice(1));
-    else this.#prepareInOrder(shares.toSorted((a, b) => a.group - b.group));
+    const { branches } = this.#branches;
+    if (this.#attempts === 1 && !this.#isWide()) this.#prepareAtOnce(branches.slice(1));
+    else this.#prepareInOrder(branches.toSorted((a, b) => a.group - b.group));
   }
 
   /** Rule 1. */
-  #prepareAtOnce(shares: readonly Share[]): void {
-    if (shares.length === 0) return this.#decide();
-    let left = shares.length;
+  #prepareAtOnce(branches: readonly Branch[]): void {
+    if (branches.length === 0) return this.#decide();
+    let left = branches.length;
     let worst: Problem | undefined;
-    for (const share of shares) {
-      this.#prepare(share, undefined, (problem) => {
+    for (const branch of branches) {
+      this.#prepare(branch, undefined, (problem) => {
         if (worst === undefined || worst.code === 'conflict') worst = problem ?? worst;
         left -= 1;
         if (left > 0) return;
@@ -168,35 +168,35 @@ export class Coordination {
   }
 
   /** Rule 2. */
-  #prepareInOrder([share, ...rest]: readonly Share[]): void {
-    if (share === undefined) return this.#decide();
+  #prepareInOrder([branch, ...rest]: readonly Branch[]): void {
+    if (branch === undefined) return this.#decide();
     const ageMs = Math.floor(this.#dependencies.host.clock.monotonicMs() - this.#transaction.arrivedMs);
     // The intent in the way may be an orphan with the same base, which must be resolved.
-    this.#strode.delete(share.group);
-    this.#prepare(share, ageMs, (problem) => {
+    this.#strode.delete(branch.group);
+    this.#prepare(branch, ageMs, (problem) => {
       if (problem !== undefined) this.#abort(problem);
       else if (this.#isWide()) this.#prepareStride(rest, STRIDE);
       else this.#prepareInOrder(rest);
     });
   }
 
-  /** Rule 7. Prepares the first `count` of the remaining shares at once. */
-  #prepareStride(shares: readonly Share[], count: number): void {
-    if (shares.length === 0) return this.#decide();
-    const stride = shares.slice(0, count);
+  /** Rule 7. Prepares the first `count` of the remaining branches at once. */
+  #prepareStride(branches: readonly Branch[], count: number): void {
+    if (branches.length === 0) return this.#decide();
+    const stride = branches.slice(0, count);
     let left = stride.length;
     let failure: Problem | undefined;
-    for (const share of stride) {
-      this.#strode.add(share.group);
-      this.#prepare(share, undefined, (problem) => {
+    for (const branch of stride) {
+      this.#strode.add(branch.group);
+      this.#prepare(branch, undefined, (problem) => {
         if (problem?.code !== 'conflict') failure ??= problem;
         left -= 1;
         if (left > 0) return;
         if (failure !== undefined) return this.#abort(failure);
         const blocked = stride.findIndex(({ group }) => !this.#votes.has(group));
-        if (blocked < 0) return this.#prepareStride(shares.slice(count), count * STRIDE);
+        if (blocked < 0) return this.#prepareStride(branches.slice(count), count * STRIDE);
         for (const { group } of stride.slice(blocked)) this.#drop(group);
-        this.#prepareInOrder(shares.slice(blocked));
+        this.#prepareInOrder(branches.slice(blocked));
       });
     }
   }
@@ -208,8 +208,8 @@ export class Coordination {
   }
 
   /** A prepare is never sent again. If its reply is lost, the participant resolves the intent. */
-  #prepare(share: Share, ageMs: number | undefined, done: (problem?: Problem) => void): void {
-    const { group, checks, operations } = share;
+  #prepare(branch: Branch, ageMs: number | undefined, done: (problem?: Problem) => void): void {
+    const { group, checks, operations } = branch;
     const { after, splits } = this.#transaction.request;
     // A prepare that names a reservation waits for none.
     const hasIntents = this.#votes.size > 0;
@@ -230,7 +230,7 @@ export class Coordination {
     const request = reservation === undefined ? plain : extended(plain, { reservation });
     this.#dependencies.host.sendToLeader(onBehalfOf(this.#transaction.request, request), {
       reply: (reply) => {
-        const vote = voteIn(soleOutcome(reply), share);
+        const vote = voteIn(soleOutcome(reply), branch);
         if ('code' in vote) return done(vote);
         this.#votes.set(group, vote);
         done();
@@ -241,9 +241,9 @@ export class Coordination {
 
   #decide(intentUses?: readonly GroupUse[]): void {
     const { host, attempts } = this.#dependencies;
-    const { owners } = this.#shares;
-    const [own, ...others] = this.#shares.shares;
-    const votes = others.map((share) => this.#votes.get(share.group) as Vote);
+    const { owners } = this.#branches;
+    const [own, ...others] = this.#branches.branches;
+    const votes = others.map((branch) => this.#votes.get(branch.group) as Vote);
     const intents = votes.map(({ intent }) => intent);
     if (this.#kind === 'netted' && intentUses === undefined)
       return askIntentUses(host, intents, this.#transaction.request.splits, (uses) =>
@@ -254,7 +254,7 @@ export class Coordination {
       withoutHome(owners),
       0,
     );
-    // Home's intent has only kept its place. It is dropped right before `decide`, which evaluates the share again.
+    // Home's intent has only kept its place. It is dropped right before `decide`, which evaluates the branch again.
     this.#drop(own.group);
     const timeMs = Math.max(0, ...votes.map((vote) => vote.timeMs ?? 0)) || undefined;
     const namesKeys = this.#transaction.idempotency !== undefined;
@@ -329,12 +329,12 @@ export class Coordination {
     const reservation = this.#reservation();
     this.#transaction = { ...this.#transaction, request: extended(request, { reservation }) };
     const sender = request.principal === undefined ? { reservation } : { reservation, principal: request.principal };
-    let left = this.#shares.shares.length;
-    for (const share of this.#shares.shares) {
-      // A share may have more keys than a reservation. Its writes come last, and are the likeliest to conflict.
-      const keys = keysOf(share).slice(-RESERVED_KEYS_MAX);
+    let left = this.#branches.branches.length;
+    for (const branch of this.#branches.branches) {
+      // A branch may have more keys than a reservation. Its writes come last, and are the likeliest to conflict.
+      const keys = keysOf(branch).slice(-RESERVED_KEYS_MAX);
       const command = { type: 'reserve', key: keys[0] as Uint8Array, reads: [], writes: keys } as const;
-      this.#dependencies.host.sendToLeader(extended(nodeRequest(share.group, command, 0, request.splits), sender), {
+      this.#dependencies.host.sendToLeader(extended(nodeRequest(branch.group, command, 0, request.splits), sender), {
         reply: () => {
           left -= 1;
           if (left === 0) this.attempt();
@@ -383,10 +383,10 @@ export function onBehalfOf({ principal, author, prefixes }: ExecuteRequest, requ
 }
 
 /**
- * The share's vote, or what the client is told without one. Whatever became of the prepare, the transaction was not
+ * The branch's vote, or what the client is told without one. Whatever became of the prepare, the transaction was not
  * applied.
  */
-export function voteIn(result: CommandOutcome, { group }: Pick<Share, 'group'>): Vote | Problem {
+export function voteIn(result: CommandOutcome, { group }: Pick<Branch, 'group'>): Vote | Problem {
   if (result.type === 'verdict' && result.intents[0]?.group === group)
     return { outcome: result.outcome, intent: result.intents[0], timeMs: result.timeMs };
   if (result.type === 'refused' && ['conflict', 'busy', 'too-large', 'forbidden'].includes(result.code)) return result;

@@ -13,7 +13,7 @@ import { historyPage } from './history-page.ts';
 import { clean, register, unregister } from './index-commands.ts';
 import { executeOnce } from './execute-once.ts';
 import { CONFLICT, conflictOfCommand } from './conflicts.ts';
-import { decide, decideParts, ENDED, finish, forget, prepareShare, resolve } from './two-phase-commands.ts';
+import { decide, decideParts, ENDED, finish, forget, prepareBranch, resolve } from './two-phase-commands.ts';
 import { compareVersion, deleteRange, hasKeys, setKey, updateKey } from './key-commands.ts';
 import { countTtls } from './count-ttls.ts';
 import { lifetimeOf } from './lifetime-of.ts';
@@ -80,7 +80,7 @@ const executors: { readonly [T in Command['type']]: Executor<Extract<Command, { 
   },
   // Its coordinator logs it only to look up a stored result.
   distributed: { run: () => ({ type: 'not-executed', ...CONFLICT }) },
-  prepare: { ...onSteps, run: prepareShare },
+  prepare: { ...onSteps, run: prepareBranch },
   decide: { ...onSteps, run: decide },
   finish: { ...onIntents, run: (tables, command, _, context) => finish(tables, command, context) },
   resolve: { run: resolve },

@@ -1,4 +1,4 @@
-/** Combines the outcomes of the shares of a transaction. Stateless. */
+/** Combines the outcomes of the branches of a transaction. Stateless. */
 import type { FailedCheck, Version } from '@kvorum/common';
 import { TRANSACTION_BYTES_MAX } from '@kvorum/common';
 import type { Owners, TransactionOutcome } from '@kvorum/common/internal';
@@ -6,32 +6,33 @@ import { valueBytesOf } from '@kvorum/common/internal';
 
 /** As within one group, a lost lock takes precedence over failed checks, and those over a failed operation. */
 export function mergeOutcomes(
-  shares: readonly TransactionOutcome[],
+  branches: readonly TransactionOutcome[],
   owners: Owners,
   version: Version,
 ): TransactionOutcome {
-  const failures = shares.filter((share) => share.type === 'failed');
+  const failures = branches.filter((branch) => branch.type === 'failed');
   const lost = failures.find(({ code }) => code === 'lock-lost');
   if (lost !== undefined) return lost;
-  if (shares.some(({ type }) => type === 'rejected')) return { type: 'rejected', failed: failedChecks(shares, owners) };
+  if (branches.some(({ type }) => type === 'rejected'))
+    return { type: 'rejected', failed: failedChecks(branches, owners) };
   if (failures[0] !== undefined) return failures[0];
-  const remaining = shares.map((share) => (share.type === 'committed' ? share.results : []).values());
+  const remaining = branches.map((branch) => (branch.type === 'committed' ? branch.results : []).values());
   const results = owners.operations.map((owner) => remaining[owner]?.next().value).filter((each) => each !== undefined);
   const committed = { type: 'committed', version, results } as const;
   return valueBytesOf(committed) > TRANSACTION_BYTES_MAX ? { type: 'failed', code: 'too-large' } : committed;
 }
 
 /** Renumbers the failed checks, and omits the values that do not fit into one reply. */
-function failedChecks(shares: readonly TransactionOutcome[], owners: Owners): FailedCheck[] {
-  const byIndex = shares.map(
-    (share) => new Map(share.type === 'rejected' ? share.failed.map((check) => [check.index, check]) : []),
+function failedChecks(branches: readonly TransactionOutcome[], owners: Owners): FailedCheck[] {
+  const byIndex = branches.map(
+    (branch) => new Map(branch.type === 'rejected' ? branch.failed.map((check) => [check.index, check]) : []),
   );
   const counts: number[] = [];
   let bytesLeft = TRANSACTION_BYTES_MAX;
   return owners.checks.flatMap((owner, index) => {
-    const indexInShare = counts[owner] ?? 0;
-    counts[owner] = indexInShare + 1;
-    const check = byIndex[owner]?.get(indexInShare);
+    const indexInBranch = counts[owner] ?? 0;
+    counts[owner] = indexInBranch + 1;
+    const check = byIndex[owner]?.get(indexInBranch);
     if (check === undefined) return [];
     const value = check.value !== undefined && check.value.length <= bytesLeft ? check.value : undefined;
     bytesLeft -= value?.length ?? 0;

@@ -29,8 +29,8 @@ const DONE: Settled = { type: 'settled', commit: [], abort: [] };
 /** The result of a large transaction that must start again. */
 export const ENDED: Reserved = { type: 'reserved', state: 'ended' };
 
-/** A share that is rejected or fails keeps shared locks, so that what it has seen still holds when home decides. */
-export function prepareShare(
+/** A branch that is rejected or fails keeps shared locks, so that what it has seen still holds when home decides. */
+export function prepareBranch(
   tables: Tables,
   command: PrepareCommand,
   revision: Version,
@@ -119,7 +119,7 @@ export function resolve(
   revision: Version,
 ): Settled {
   const fates = { commit: new Array<Version>(), abort: new Array<Version>() };
-  const watermark = kind === 'part' ? 'parts' : 'shares';
+  const watermark = kind === 'part' ? 'parts' : 'branches';
   for (const intent of intents) {
     const isCommitted = decisions.recordOf({ group, revision: intent.revision }) !== undefined;
     // Whatever a peer claims, the attempts that begin from now on must be able to commit.

@@ -58,16 +58,16 @@ const commitRecords: RecordKind<CommitRecord> = {
 };
 
 /** The watermarks of ordinary and of large transactions. The latter is stored only once it has risen. */
-type Watermarks = Readonly<Record<'shares' | 'parts', Version>>;
+type Watermarks = Readonly<Record<'branches' | 'parts', Version>>;
 
 const watermarkRecord: RecordKind<Watermarks> = {
   prefix: [SIDE_RECORD, sideKinds.watermark],
   what: (group) => `the transaction watermark of group ${group}`,
-  write: (writer, { shares, parts }) => {
-    writer.uint(shares);
+  write: (writer, { branches, parts }) => {
+    writer.uint(branches);
     if (parts > 0) writer.uint(parts);
   },
-  read: (reader) => ({ shares: reader.uint(), parts: reader.remaining === 0 ? 0 : reader.uint() }),
+  read: (reader) => ({ branches: reader.uint(), parts: reader.remaining === 0 ? 0 : reader.uint() }),
 };
 
 export class DecisionTable implements Table {
@@ -78,7 +78,7 @@ export class DecisionTable implements Table {
   constructor(place: GroupStorage) {
     this.#records = new SideRecords(place, commitRecords);
     this.#commits = new Map(storedRecords(place, commitRecords));
-    this.#watermark = new SingleRecord(place, watermarkRecord, { shares: 0, parts: 0 });
+    this.#watermark = new SingleRecord(place, watermarkRecord, { branches: 0, parts: 0 });
   }
 
   /** The number of commit records. */
@@ -91,7 +91,7 @@ export class DecisionTable implements Table {
   }
 
   get watermark(): Version {
-    return this.#watermark.value.shares;
+    return this.#watermark.value.branches;
   }
 
   get partsWatermark(): Version {

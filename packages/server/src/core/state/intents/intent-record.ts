@@ -1,5 +1,5 @@
 /**
- * An intent: a prepared share of a transaction across groups, whose fate this group does not know yet. Also its stored
+ * An intent: a prepared branch of a transaction across groups, whose fate this group does not know yet. Also its stored
  * record.
  *
  * Stored form (side record 9, from cluster version 3): the name is the intent's revision. The body has the revision,
@@ -50,7 +50,7 @@ export interface Intent extends NamedLocks {
   /** The log time of its `prepare`. */
   readonly logMs: number;
   /**
-   * Empty if the share was rejected or has failed. A record with an older version is a touch, and is kept without its
+   * Empty if the branch was rejected or has failed. A record with an older version is a touch, and is kept without its
    * value.
    */
   readonly writes: readonly Write[];
