@@ -285,7 +285,7 @@ export type { Quota } from './layout/layout.ts';
 export { readQuotas, writeQuotas } from './layout/quotas.ts';
 export { changedQuotas, filledShareOf, QUOTA_WARNING_SHARE } from './key-value/quota-rules.ts';
 export type { RestoreStatus } from './key-value/restore-marker.ts';
-export { LEASE_PARTS_PER_REPLY_MAX, NARROW } from './key-value/width.ts';
+export { SUBLEASES_PER_REPLY_MAX, NARROW } from './key-value/width.ts';
 export { hasRule } from './settings/features.ts';
 export { describeDamage, describeRebuild, isRebuildRecent, scrubStatusOf } from './status/scrub-status.ts';
 export { clientAdvice, inTermsOfFlags, inTermsOfOptions } from './errors/client-advice.ts';

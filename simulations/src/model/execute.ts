@@ -103,7 +103,7 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
     case 'lease-grant':
       return model.grant(command.lease, command.ttlMs, command.remainingMs);
     case 'lease-link': {
-      const links = model.parts.get(command.lease)?.links;
+      const links = model.subleases.get(command.lease)?.links;
       if (links === undefined || command.part === undefined) return;
       const { group, grantedAt } = command.part;
       if ((links.get(group) ?? grantedAt) === grantedAt) links.set(group, grantedAt);
@@ -112,7 +112,7 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
     }
     case 'lease-renew':
       for (const lease of command.leases) {
-        const part = model.parts.get(lease);
+        const part = model.subleases.get(lease);
         if (part !== undefined && !model.isGone(lease)) model.grant(lease, part.ttlMs, part.ttlMs);
       }
       return;
@@ -143,7 +143,7 @@ function apply(model: GroupModel, command: Exclude<Command, { type: 'idempotent'
 
 function succeeds(model: GroupModel, { checks, operations }: Steps): boolean {
   const lacksLease = (step: TransactionOperation): boolean =>
-    'expiry' in step && step.expiry.type === 'lease' && !model.parts.has(step.expiry.lease);
+    'expiry' in step && step.expiry.type === 'lease' && !model.subleases.has(step.expiry.lease);
   const isOutOfRange = (step: TransactionOperation): boolean => {
     if (step.type !== 'add') return false;
     const sum = sumAfter(model, step);

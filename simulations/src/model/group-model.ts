@@ -40,11 +40,11 @@ export interface Value {
   readonly version: Version;
 }
 
-interface Part {
+interface Sublease {
   readonly ttlMs: number;
-  /** The revision that created the part. */
+  /** The revision that created the sublease. */
   readonly grantedAt: Version;
-  /** In the lease's home group: for each other group, the revision that created the lease's part there. */
+  /** In the lease's home group: for each other group, the revision that created the sublease there. */
   readonly links: Map<GroupId, Version>;
 }
 
@@ -72,7 +72,7 @@ export interface Cut {
 
 export class GroupModel {
   readonly values = new Map<string, Value>();
-  readonly parts = new Map<LeaseId, Part>();
+  readonly subleases = new Map<LeaseId, Sublease>();
   /** Idempotency keys never expire in the model, because the workloads repeat a request at once. */
   readonly idempotencyKeys = new Set<string>();
   readonly intents = new Intents();
@@ -204,7 +204,7 @@ export class GroupModel {
       if (this.#expiriesLeft <= 0) return;
       const keys = this.#keysOf(lease).length;
       this.#expireIfDue(lease);
-      if (!this.parts.has(lease)) this.#expiriesLeft -= Math.max(1, keys);
+      if (!this.subleases.has(lease)) this.#expiriesLeft -= Math.max(1, keys);
     }
   }
 
@@ -340,17 +340,17 @@ export class GroupModel {
   // ---- leases ----
 
   /**
-   * Creates this group's part of the lease if necessary, and extends its deadline. The deadline never moves earlier.
+   * Creates this group's sublease if necessary, and extends its deadline. The deadline never moves earlier.
    */
   grant(lease: LeaseId, ttlMs: number, remainingMs: number): void {
-    if (!this.parts.has(lease)) this.parts.set(lease, { ttlMs, grantedAt: this.#revision, links: new Map() });
+    if (!this.subleases.has(lease)) this.subleases.set(lease, { ttlMs, grantedAt: this.#revision, links: new Map() });
     if ((this.#leaseTimers.get(lease)?.deadlineMs ?? -1) >= this.#leaseMs + remainingMs) return;
     this.#stop(this.#leaseTimers, lease);
     this.#leaseTimers.set(lease, this.#start(`lease ${formatLeaseId(lease)}`, this.#leaseMs, remainingMs));
   }
 
   endLease(lease: LeaseId, type: 'delete' | 'expired'): void {
-    if (!this.parts.delete(lease)) return;
+    if (!this.subleases.delete(lease)) return;
     this.#stop(this.#leaseTimers, lease);
     const keys = this.#keysOf(lease);
     for (const key of keys.sort()) this.remove(key, type);
@@ -381,7 +381,7 @@ export class GroupModel {
     const { parent, heir } = cut;
     this.holds = (key) => cut.ownerOf(key) === heir;
     this.isHomeOf = (lease) => homeOfLease(lease) === heir;
-    for (const [lease, part] of this.parts) this.#divideLease(lease, part, cut);
+    for (const [lease, sublease] of this.subleases) this.#divideLease(lease, sublease, cut);
     for (const [key, timer] of this.#keyTimers) if (!this.holds(key)) this.#disown(timer);
     for (const byKey of [this.values, this.#keyTimers, this.#staleTimers, this.#leaseOfKey, this.#absentFrom])
       for (const key of byKey.keys()) if (!this.holds(key)) byKey.delete(key);
@@ -393,7 +393,7 @@ export class GroupModel {
     this.retention.inherit(parent, this.#revision);
   }
 
-  #divideLease(lease: LeaseId, { links, grantedAt }: Part, { parent, heir, counts, ownerOf }: Cut): void {
+  #divideLease(lease: LeaseId, { links, grantedAt }: Sublease, { parent, heir, counts, ownerOf }: Cut): void {
     if (homeOfLease(lease) !== parent) return;
     const names = this.claims.filter((claim) => claim.lease === lease && !claim.ended).map(({ name }) => name);
     const users = [...this.#keysOf(lease), ...names].map(ownerOf);
@@ -406,7 +406,7 @@ export class GroupModel {
     else {
       this.#disown(this.#leaseTimers.get(lease));
       this.#leaseTimers.delete(lease);
-      this.parts.delete(lease);
+      this.subleases.delete(lease);
     }
   }
 

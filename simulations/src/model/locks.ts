@@ -42,7 +42,7 @@ function changedBy(model: GroupModel, command: Command): Resource[] {
   if (command.type === 'lease-revoke' || command.type === 'lease-break') return [command.lease];
   if (command.type === 'lease-link' && command.part !== undefined) {
     const { group, grantedAt } = command.part;
-    return (model.parts.get(command.lease)?.links.get(group) ?? grantedAt) === grantedAt ? [] : [command.lease];
+    return (model.subleases.get(command.lease)?.links.get(group) ?? grantedAt) === grantedAt ? [] : [command.lease];
   }
   if (command.type !== 'delete-range') return [];
   const end = command.end && decodeUtf8(command.end);

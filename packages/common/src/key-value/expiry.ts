@@ -24,7 +24,7 @@ export type Expiry =
   | { readonly type: 'unix-deadline'; readonly ttlMs: number; readonly unixMs: number }
   /** A new key gets this TTL, and an existing one keeps its expiry. */
   | { readonly type: 'initial-ttl'; readonly ttlMs: number }
-  /** The key is deleted when the lease ends. The lease must have a part in the key's group. */
+  /** The key is deleted when the lease ends. The lease must have a sublease in the key's group. */
   | { readonly type: 'lease'; readonly lease: LeaseId };
 
 /** @internal */

@@ -32,7 +32,7 @@ export type { Idempotency, IdempotentCommand, WrappedCommand } from './idempoten
 export { IDEMPOTENCY_DIGEST_BYTES, withIdempotency } from './idempotency.ts';
 export type { LeaseId } from './lease-id.ts';
 export { drawLeaseId, formatLeaseId, homeOfLease, parseLeaseId } from './lease-id.ts';
-export type { LeaseCommand, LeasePart, LeaseResult, LeaseStatus, RenewedLease } from './leases.ts';
+export type { LeaseCommand, Sublease, LeaseResult, LeaseStatus, RenewedLease } from './leases.ts';
 export type { AcquiredResult, ClaimResult, LockCommand, LockStateAnswer, LockStateQuery } from './locks.ts';
 export type { OperationType } from './operations.ts';
 export { allOperationTypes, isQuery, operationProblem, operationTypes, routingKey, unwrapped } from './operations.ts';

@@ -20,7 +20,7 @@ export function drawLeaseId(random: Random, home: GroupId): LeaseId {
 }
 
 /**
- * The group that holds the lease's list of parts. For an id that a user typed, the cluster may have no such group.
+ * The group that holds the lease's list of subleases. For an id that a user typed, the cluster may have no such group.
  *
  * @internal
  */

@@ -1,6 +1,7 @@
 /**
- * The commands on leases. A lease has a part in its home group and in each group where it has keys; the home part lists
- * the others. A part belongs to the principal that created it. The sender chooses the group.
+ * The commands on leases, whose fields call a sublease `part`. A lease has a sublease in its home group and in each
+ * group where it has keys; the home sublease lists the others. A sublease belongs to the principal that created it. The
+ * sender chooses the group.
  *
  * The key of `lease-grant` and `lease-list` is the prefix of the client's namespace. All other
  * commands have the empty key.
@@ -17,18 +18,18 @@ import type { Version } from '../keys/records.ts';
 
 /** @internal */
 export type LeaseCommand = { readonly key: Uint8Array } & (
-  | /** Creates the part with `remainingMs` to live, or raises the deadline of an existing part. Result: `lease`. */
+  | /** Creates the sublease with `remainingMs` to live, or raises the deadline of an existing one. Result: `lease`. */
     { readonly type: 'lease-grant'; readonly lease: LeaseId; readonly ttlMs: number; readonly remainingMs: number }
   /**
-   * Adds `part` to the home part's list; without `part`, only reads the group's own part. A different `grantedAt` for
-   * a group that is already listed ends the lease. Result: `lease`.
+   * Adds `part` to the home sublease's list; without `part`, only reads the group's own sublease. A different
+   * `grantedAt` for a group that is already listed ends the lease. Result: `lease`.
    */
-  | { readonly type: 'lease-link'; readonly lease: LeaseId; readonly part: LeasePart | undefined }
-  /** Gives each part its full TTL again. Result: `renewed`. */
+  | { readonly type: 'lease-link'; readonly lease: LeaseId; readonly part: Sublease | undefined }
+  /** Gives each sublease its full TTL again. Result: `renewed`. */
   | { readonly type: 'lease-renew'; readonly leases: readonly LeaseId[] }
-  /** Deletes the part with its keys and its claim, at one revision. Result: `revoked`. */
+  /** Deletes the sublease with its keys and its claim, at one revision. Result: `revoked`. */
   | { readonly type: 'lease-revoke'; readonly lease: LeaseId }
-  /** Like `lease-revoke`, for a part of any principal. Needs the role admin. */
+  /** Like `lease-revoke`, for a sublease of any principal. Needs the role admin. */
   | { readonly type: 'lease-break'; readonly lease: LeaseId }
   /**
    * Reads the principal's leases that have their home in the group, an id above `after`, and a namespace or a lock
@@ -37,22 +38,22 @@ export type LeaseCommand = { readonly key: Uint8Array } & (
   | { readonly type: 'lease-list'; readonly after: number }
 );
 
-/** An entry in the home part's list. @internal */
-export interface LeasePart {
+/** An entry in the home sublease's list. @internal */
+export interface Sublease {
   readonly group: GroupId;
-  /** The revision that created the part. It distinguishes the part from a successor that lacks its keys. */
+  /** The revision that created the sublease. It distinguishes the sublease from a successor that lacks its keys. */
   readonly grantedAt: Version;
 }
 
-/** The part of a lease in the group that replies. @internal */
+/** The sublease in the group that replies. @internal */
 export interface LeaseStatus {
   readonly lease: LeaseId;
   readonly ttlMs: number;
   /** A whole number, at least 0. */
   readonly remainingMs: number;
   readonly grantedAt: Version;
-  /** The parts in other groups. Empty except at home. */
-  readonly parts: readonly LeasePart[];
+  /** The subleases in other groups. Empty except at home. */
+  readonly parts: readonly Sublease[];
   readonly keyCount: number;
 }
 
@@ -62,9 +63,9 @@ export type RenewedLease = Pick<LeaseStatus, 'grantedAt' | 'parts'>;
 /** @internal */
 export type LeaseResult = { readonly version?: undefined } & (
   | ({ readonly type: 'lease' } & LeaseStatus)
-  /** One entry per id, in order; undefined if the part is gone or belongs to another principal. */
+  /** One entry per id, in order; undefined if the sublease is gone or belongs to another principal. */
   | { readonly type: 'renewed'; readonly leases: readonly (RenewedLease | undefined)[] }
-  | { readonly type: 'revoked'; readonly existed: boolean; readonly parts: readonly LeasePart[] }
+  | { readonly type: 'revoked'; readonly existed: boolean; readonly parts: readonly Sublease[] }
   /** Ordered by id. `next` is the `after` of the next page; undefined on the last one. */
   | { readonly type: 'leases'; readonly leases: readonly LeaseStatus[]; readonly next: LeaseId | undefined }
 );
@@ -110,20 +111,20 @@ export const leaseCommands: CommandDefinitions<LeaseCommand> = {
     tag: 8,
     write: (writer, { lease, part }) => {
       writer.uint(lease).bool(part !== undefined);
-      if (part !== undefined) writeLeasePart(writer, part);
+      if (part !== undefined) writeSublease(writer, part);
     },
     read: (reader, key) => ({
       type: 'lease-link',
       key,
       lease: reader.uint(),
-      part: reader.bool() ? readLeasePart(reader) : undefined,
+      part: reader.bool() ? readSublease(reader) : undefined,
     }),
     problem: (link) =>
       keylessProblem(link) ??
       leaseIdProblem(link.lease) ??
       (link.part && integerProblem("the group of a lease's part", link.part.group, 1, PARTITIONS_MAX)),
     targetProblem: ({ lease, part }, target) => {
-      // Without a part the command only reads, which any group may serve.
+      // Without a sublease the command only reads, which any group may serve.
       if (part === undefined) return undefined;
       if (part.group !== target.group && part.group < target.layout.groups.length) return homeProblem(lease, target);
       return badLease(lease, `cannot list a part in group ${part.group}`);
@@ -186,8 +187,8 @@ export const leaseResults: ResultDefinitions<LeaseResult> = {
   },
   revoked: {
     tag: 10,
-    write: (writer, { existed, parts }) => void writer.bool(existed).list(parts, writeLeasePart),
-    read: (reader) => ({ type: 'revoked', existed: reader.bool(), parts: readParts(reader) }),
+    write: (writer, { existed, parts }) => void writer.bool(existed).list(parts, writeSublease),
+    read: (reader) => ({ type: 'revoked', existed: reader.bool(), parts: readSubleases(reader) }),
     outcome: ({ existed }) => (existed ? 'ok' : 'not_found'),
   },
   leases: {
@@ -218,20 +219,20 @@ function badLease(lease: LeaseId, why: string): Problem {
   return badRequest(`lease ${formatLeaseId(lease)} ${why}`);
 }
 
-function writeLeasePart(writer: Writer, { group, grantedAt }: LeasePart): void {
+function writeSublease(writer: Writer, { group, grantedAt }: Sublease): void {
   writer.uint(group).uint(grantedAt);
 }
 
-function readLeasePart(reader: Reader): LeasePart {
+function readSublease(reader: Reader): Sublease {
   return { group: reader.uint(PARTITIONS_MAX), grantedAt: reader.uint() };
 }
 
-function readParts(reader: Reader): LeasePart[] {
-  return reader.list(PARTITIONS_MAX, readLeasePart);
+function readSubleases(reader: Reader): Sublease[] {
+  return reader.list(PARTITIONS_MAX, readSublease);
 }
 
 function writeStatus(writer: Writer, { lease, ttlMs, remainingMs, grantedAt, parts, keyCount }: LeaseStatus): void {
-  writer.uint(lease).uint(ttlMs).uint(remainingMs).uint(grantedAt).list(parts, writeLeasePart).uint(keyCount);
+  writer.uint(lease).uint(ttlMs).uint(remainingMs).uint(grantedAt).list(parts, writeSublease).uint(keyCount);
 }
 
 function readStatus(reader: Reader): LeaseStatus {
@@ -240,18 +241,18 @@ function readStatus(reader: Reader): LeaseStatus {
     ttlMs: reader.uint(),
     remainingMs: reader.uint(),
     grantedAt: reader.uint(),
-    parts: readParts(reader),
+    parts: readSubleases(reader),
     keyCount: reader.uint(),
   };
 }
 
 function writeRenewed(writer: Writer, renewed: RenewedLease | undefined): void {
   writer.bool(renewed !== undefined);
-  if (renewed !== undefined) writer.uint(renewed.grantedAt).list(renewed.parts, writeLeasePart);
+  if (renewed !== undefined) writer.uint(renewed.grantedAt).list(renewed.parts, writeSublease);
 }
 
 function readRenewed(reader: Reader): RenewedLease | undefined {
-  return reader.bool() ? { grantedAt: reader.uint(), parts: readParts(reader) } : undefined;
+  return reader.bool() ? { grantedAt: reader.uint(), parts: readSubleases(reader) } : undefined;
 }
 
 /**

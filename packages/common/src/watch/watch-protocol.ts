@@ -33,7 +33,7 @@ export type WatchTarget =
    * The claims of a lock; with a token, only that claim, so that a handover wakes one waiter.
    *
    * The empty name is the group's lease feed. Its tokens are the revisions that created
-   * lease parts, which for a claim is its fencing token. It has `released` when a part ends, and `granted`, without a
+   * subleases, which for a claim is its fencing token. It has `released` when a sublease ends, and `granted`, without a
    * value, when a waiter gets its lock.
    */
   | { readonly type: 'lock'; readonly name: Uint8Array; readonly token: Version | undefined }

@@ -8,7 +8,7 @@ import { KvorumError } from '@kvorum/common';
 import { ACCESS_FILE, directoryIdOf } from '@kvorum/common/internal';
 import type { DataDirectory } from '../adapters/storage/data-directory.ts';
 import { claimIgnoredDirectory, DirectoryInUse, runningOwner } from '../adapters/storage/data-directory.ts';
-import { namesIn } from '../adapters/storage/data-parts.ts';
+import { namesIn } from '../adapters/storage/subdirectories.ts';
 import { isOutOfDescriptors } from '../adapters/storage/descriptors.ts';
 import { UNSEEN_OWNER } from '../adapters/storage/directory-lock.ts';
 import { hasNodeRecords, readDataFormat } from '../adapters/storage/format-file.ts';

@@ -4,7 +4,7 @@
  */
 import { chmodSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { DATA_PARTS } from '../adapters/storage/data-parts.ts';
+import { SUBDIRECTORIES } from '../adapters/storage/subdirectories.ts';
 import { setAsideFolders } from '../adapters/storage/set-aside.ts';
 import { LOG_FILES } from './log-file.ts';
 
@@ -17,7 +17,7 @@ export function isOpenToOthers(mode: number): boolean {
 }
 
 export function makeDataPrivate(directory: string): void {
-  for (const name of [...DATA_PARTS, ...setAsideFolders(directory), ...LOG_FILES]) {
+  for (const name of [...SUBDIRECTORIES, ...setAsideFolders(directory), ...LOG_FILES]) {
     const file = path.join(directory, name);
     const stats = statSync(file, { throwIfNoEntry: false });
     if (stats === undefined || !isOpenToOthers(stats.mode)) continue;

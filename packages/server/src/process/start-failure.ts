@@ -6,7 +6,7 @@ import { mayBeHeld } from '@kvorum/client/held-files/internal';
 import type { Address, LogFields } from '@kvorum/common';
 import { formatAddress, InvalidSettings } from '@kvorum/common';
 import { DirectoryInUse, DirectoryUnusable } from '../adapters/storage/data-directory.ts';
-import { mountAdvice } from '../adapters/storage/data-parts.ts';
+import { mountAdvice } from '../adapters/storage/subdirectories.ts';
 import { isOutOfDescriptors } from '../adapters/storage/descriptors.ts';
 import { NoRoom } from '../adapters/storage/disk-room.ts';
 import { UnknownDirectoryFormat } from '../adapters/storage/format-file.ts';

@@ -15,30 +15,33 @@ import type { Viewer } from './dashboard-routes.ts';
 import { dashboardRoutes } from './dashboard-routes.ts';
 import { keyBrowserRoutes } from './key-browser-routes.ts';
 
-export interface NodeApiParts extends DialingNode {
+export interface NodeApiComponents extends DialingNode {
   readonly node: DialingNode['node'] & ObservingNode & Pick<Node, 'isReadOnly' | 'tokenOf'>;
   readonly settings: Settings;
   readonly logger: Logger;
   readonly metrics: Metrics;
 }
 
-export function createNodeApi(parts: NodeApiParts, admit: Admit): HttpApi {
-  const { settings, logger } = parts;
+export function createNodeApi(components: NodeApiComponents, admit: Admit): HttpApi {
+  const { settings, logger } = components;
   const viewerOf = (request: IncomingMessage): Viewer => {
     const admitted = admit(request);
     if ('status' in admitted) throw new KvorumError('unauthenticated', admitted.reason);
     const { credential } = admitted.claim;
-    return { isReadOnly: parts.node.isReadOnly(credential), prefixes: parts.node.tokenOf(credential)?.prefixes ?? [] };
+    return {
+      isReadOnly: components.node.isReadOnly(credential),
+      prefixes: components.node.tokenOf(credential)?.prefixes ?? [],
+    };
   };
   return new HttpApi({
     settings,
-    routes: [...dashboardRoutes(parts.node, viewerOf), ...keyBrowserRoutes(viewerOf)],
+    routes: [...dashboardRoutes(components.node, viewerOf), ...keyBrowserRoutes(viewerOf)],
     authenticate: (request) => {
       const admitted = admit(request);
       if ('status' in admitted) return admitted;
-      return callerOf(parts, admitted.claim.credential, request.headers.authorization, admitted);
+      return callerOf(components, admitted.claim.credential, request.headers.authorization, admitted);
     },
-    onAnswered: requestCounter(parts.metrics),
+    onAnswered: requestCounter(components.metrics),
     onError: (error) => {
       const cause = error instanceof Error ? error.stack : String(error);
       logger.error(`an HTTP request failed unexpectedly: ${cause}`, { event: 'http.failed' });

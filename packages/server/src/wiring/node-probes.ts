@@ -18,25 +18,26 @@ import type { ProcessMetrics } from '../adapters/process/process-metrics.ts';
 import type { Node } from '../core/index.ts';
 import type { NodeSecurity } from './node-security.ts';
 
-/** Each part is absent until it has started. */
-interface ProbedParts {
+/** Each component is absent until it has started. */
+interface ProbedComponents {
   readonly node?: Node;
   readonly security?: NodeSecurity;
   readonly storageFailure?: string;
 }
 
 export function nodeProbes(
-  parts: ProbedParts,
+  components: ProbedComponents,
   { loop }: ProcessMetrics,
   { turnMsMax }: Timings,
   isStopping: () => boolean,
 ): ProbeSources {
-  const currentStatus = (): NodeStatus | undefined => parts.node?.report();
+  const currentStatus = (): NodeStatus | undefined => components.node?.report();
   const readiness = (status: NodeStatus | undefined): readonly Check[] =>
     readinessChecks({ state: undefined, ...status, stopping: isStopping() });
-  const certificate = (): Check => certificateCheck(parts.security?.certificates.current.expiresAtMs, Date.now());
+  const certificate = (): Check => certificateCheck(components.security?.certificates.current.expiresAtMs, Date.now());
   return {
-    liveness: () => livenessChecks({ sinceTurnMs: loop.sinceTurnMs, turnMsMax, storageFailure: parts.storageFailure }),
+    liveness: () =>
+      livenessChecks({ sinceTurnMs: loop.sinceTurnMs, turnMsMax, storageFailure: components.storageFailure }),
     readiness: () => readiness(currentStatus()),
     serving: () => {
       const status = currentStatus();
@@ -51,7 +52,7 @@ export function nodeProbes(
       const status = currentStatus();
       const groups = status?.groups ?? [];
       return [
-        ...healthChecks(parts.node?.healthy === true, groups, status),
+        ...healthChecks(components.node?.healthy === true, groups, status),
         catchUpCheck(groups),
         newcomerCheck(status),
         certificate(),

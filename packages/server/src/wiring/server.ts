@@ -66,7 +66,7 @@ import type { ServerFlags } from '../config/flags.ts';
 import { defaultDataDir, packageVersion } from '../config/flags.ts';
 import { flags } from '../config/command-line.ts';
 import { NodeActivity } from './node-activity.ts';
-import type { NodeApiParts } from './node-api.ts';
+import type { NodeApiComponents } from './node-api.ts';
 import type { NodeMemory } from './node-memory.ts';
 import { watchMemory } from './node-memory.ts';
 import { NodeMetrics } from './node-metrics.ts';
@@ -441,7 +441,7 @@ async function startWeb(
     addressOf: (id) => running.node?.addressOf(id),
     hostNames: acceptedHostNames(flags, security),
     guard,
-    createApi: api && ((admit) => api.createNodeApi(apiParts(), admit)),
+    createApi: api && ((admit) => api.createNodeApi(apiComponents(), admit)),
     pages: pageSources(processMetrics, collectMetrics),
     onClient: (socket, stream, credential, account) => {
       if (running.node === undefined) socket.terminate();
@@ -468,7 +468,7 @@ async function startWeb(
     nodeMetrics.collect(running.node?.report(), web.clientConnections, shutdown.hasBegun);
   }
 
-  function apiParts(): NodeApiParts {
+  function apiComponents(): NodeApiComponents {
     // Both fields are set, because the node is created in the same event loop turn in which the port opens.
     const node = running.node as Node;
     const address = running.address as Address;

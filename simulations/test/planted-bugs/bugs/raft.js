@@ -11,7 +11,7 @@ export const raftBugs = [
       {
         at: 'Raft.takeOver',
         find: 'this.onSupport();',
-        replace: 'this.lead(new RaftLeader(this.#parts, this.#firstEntry));',
+        replace: 'this.lead(new RaftLeader(this.#components, this.#firstEntry));',
       },
     ],
   },

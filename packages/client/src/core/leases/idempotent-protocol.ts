@@ -60,7 +60,7 @@ export function* claimIdempotently(context: ClaimContext, spec: ClaimSpec): Step
       }
       done(outcome);
     });
-  /** The command renews only the part that has the claim, which a split may have moved away from the home. */
+  /** The command renews only the sublease that has the claim, which a split may have moved away from the home. */
   function* renewHome(): Steps<void> {
     if (requests.groupOf(name) !== homeOfLease(id)) yield* keeper.renew(id);
   }

@@ -95,12 +95,12 @@ export class Keeper {
   *renew(id: LeaseId): Steps<number> {
     const sentMs = this.#requests.nowMs();
     const groups = new Set<GroupId>();
-    if (!(yield* renewLease(this.#requests, this.#renewals.renewPart, id, groups))) throw this.lose({ id, groups });
+    if (!(yield* renewLease(this.#requests, this.#renewals.renewSublease, id, groups))) throw this.lose({ id, groups });
     this.find(id)?.extend(sentMs);
     return sentMs;
   }
 
-  /** Ends a lease of which a part is gone, and revokes the other parts. Returns the error for its users. */
+  /** Ends a lease of which a sublease is gone, and revokes the other subleases. Returns the error for its users. */
   lose(lease: Revocable): KvorumError {
     const error = leaseExpired(lease.id);
     this.find(lease.id)?.end(error);
@@ -157,7 +157,7 @@ export class Keeper {
     const { lease } = entry;
     if (!lease.isHeld) return;
     const sentMs = this.#requests.nowMs();
-    const renewal = renewLease(this.#requests, this.#renewals.renewPart, lease.id, lease.groups);
+    const renewal = renewLease(this.#requests, this.#renewals.renewSublease, lease.id, lease.groups);
     this.#requests.run(renewal, Math.max(RENEWAL_TIMEOUT_MS, lease.ttlMs / RENEWALS_PER_TTL), (outcome) => {
       if (!lease.isHeld) return;
       if (outcome instanceof KvorumError) {

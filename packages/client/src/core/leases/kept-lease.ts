@@ -13,7 +13,7 @@ import { setDeadline } from '../steps/steps.ts';
 export class KeptLease {
   readonly id: LeaseId;
   readonly ttlMs: number;
-  /** The groups, besides the home, whose parts the home part is known to list. */
+  /** The groups, besides the home, whose subleases the home sublease is known to list. */
   readonly groups = new Set<GroupId>();
   /** The lock and the fencing token, if the lease is that of a held claim. */
   claim: { readonly name: Uint8Array; readonly token: Version } | undefined;
@@ -60,7 +60,7 @@ export class KeptLease {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Records that every part has acknowledged a renewal that was sent at `sentMs`. */
+  /** Records that every sublease has acknowledged a renewal that was sent at `sentMs`. */
   extend(sentMs: number): void {
     const hasEnded = this.#endReason !== undefined || this.#clock.monotonicMs() >= this.#heldUntilMs;
     if (!this.isHeld) return;

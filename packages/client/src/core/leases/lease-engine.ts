@@ -15,7 +15,7 @@ import { Draft } from './draft.ts';
 import { claimIdempotently, grantIdempotently } from './idempotent-protocol.ts';
 import { Keeper } from './keeper.ts';
 import type { KeptLease } from './kept-lease.ts';
-import { ensurePart, readHome } from './lease-protocol.ts';
+import { ensureSublease, readHome } from './lease-protocol.ts';
 import type { ClaimSpec, HeldClaim, Holder } from './lock-protocol.ts';
 import { claimLock, LOCK_RETRIES, observeLock, readHolders } from './lock-protocol.ts';
 import type { RequestCore } from '../procedures/requests.ts';
@@ -180,7 +180,7 @@ export class LeaseEngine {
   *#attach(id: LeaseId, address: GroupAddress): Steps<void> {
     const { group } = address;
     if (this.isAttached(id, group)) return;
-    if (yield* ensurePart(this.#requests, id, address)) this.#keeper.find(id)?.groups.add(group);
+    if (yield* ensureSublease(this.#requests, id, address)) this.#keeper.find(id)?.groups.add(group);
     else throw this.#keeper.lose({ id, groups: new Set([group]) });
   }
 

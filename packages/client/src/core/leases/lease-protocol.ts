@@ -1,13 +1,14 @@
 /**
  * The procedures on a lease that need only its id. Stateless.
  *
- * A lease has a part in its home group and in each other group where it has keys or its claim. Invariants:
- * 1. A key is written to a part only after the home part lists that part.
- * 2. A renewal counts only when the home part and every part that it lists have acknowledged it.
- * 3. A part that is gone, or was created again, has lost its keys; the whole lease is then lost.
- * 4. A split copies parts, so the home's list is complete only for requests with the splits under which it was read.
+ * A lease has a sublease in its home group and in each other group where it has keys or its claim. Invariants:
+ * 1. A key is written to a sublease only after the home sublease lists that sublease.
+ * 2. A renewal counts only when the home sublease and every sublease that it lists have acknowledged it.
+ * 3. A sublease that is gone, or was created again, has lost its keys; the whole lease is then lost.
+ * 4. A split copies subleases, so the home's list is complete only for requests with the splits under which it was
+ *    read.
  */
-import type { GroupId, Layout, LeaseId, LeasePart, LeaseStatus, RenewedLease } from '@kvorum/common';
+import type { GroupId, Layout, LeaseId, Sublease, LeaseStatus, RenewedLease } from '@kvorum/common';
 import { formatLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
 import { ancestorOf, countsOf, firstSplitsOf, heirsOf, runPagesOf, splitsOf } from '@kvorum/common/internal';
@@ -17,23 +18,23 @@ import { addressesOf, addressOf } from '../routing/addresses.ts';
 import type { Action, Steps } from '../steps/steps.ts';
 import { perform, performAll } from '../steps/steps.ts';
 
-/** Renews the lease's part in a group. The result is undefined if the part is gone. */
-export type RenewPart = (lease: LeaseId, address: GroupAddress) => Action<RenewedLease | undefined>;
+/** Renews the sublease in a group. The result is undefined if the sublease is gone. */
+export type RenewSublease = (lease: LeaseId, address: GroupAddress) => Action<RenewedLease | undefined>;
 
 export function leaseExpired(lease: LeaseId): KvorumError {
   return new KvorumError('lease-expired', `lease ${formatLeaseId(lease)} has expired or was revoked; grant a new one`);
 }
 
-/** Returns the home part. Throws `lease-expired` or `forbidden`. */
+/** Returns the home sublease. Throws `lease-expired` or `forbidden`. */
 export function readHome(requests: Requests, lease: LeaseId): Steps<LeaseStatus> {
   return underOneLayout(requests, (layout) => perform(link(requests, homeOf(layout, lease), lease)));
 }
 
-/** Returns the home part, with the keys of all parts counted. */
+/** Returns the home sublease, with the keys of all subleases counted. */
 export function describeLease(requests: Requests, lease: LeaseId): Steps<LeaseStatus> {
   return underOneLayout(requests, function* (layout) {
     const home = yield* perform(link(requests, homeOf(layout, lease), lease));
-    // A grant with no time to live returns an existing part unchanged.
+    // A grant with no time to live returns an existing sublease unchanged.
     const parts = yield* performAll(
       home.parts.map(({ group }) => grant(requests, addressOf(layout, group), { ...home, remainingMs: 0 })),
     );
@@ -84,10 +85,10 @@ function divide({ address, after, last }: IdSpan, parts: number): IdSpan[] {
 }
 
 /**
- * Makes sure that the lease has a listed part in a group other than its home. Returns false if rule 3 applies. Throws
- * a `GroupSplitError` after a split, because only the caller knows which heir gets its keys.
+ * Makes sure that the lease has a listed sublease in a group other than its home. Returns false if rule 3 applies.
+ * Throws a `GroupSplitError` after a split, because only the caller knows which heir gets its keys.
  */
-export function* ensurePart(requests: Requests, lease: LeaseId, address: GroupAddress): Steps<boolean> {
+export function* ensureSublease(requests: Requests, lease: LeaseId, address: GroupAddress): Steps<boolean> {
   const { group, splits } = address;
   const homeAddress = homeOf(yield* requests.layout(), lease, splits);
   let home = yield* perform(link(requests, homeAddress, lease));
@@ -96,36 +97,36 @@ export function* ensurePart(requests: Requests, lease: LeaseId, address: GroupAd
     ({ grantedAt } = yield* perform(grant(requests, address, home)));
     home = yield* perform(link(requests, homeAddress, lease, { group, grantedAt }));
   }
-  // A renewal just before the link has missed the part, which must live as long as that renewal promised. This also
-  // applies to a listed part, because the client that linked it may not have come this far.
+  // A renewal just before the link has missed the sublease, which must live as long as that renewal promised. This also
+  // applies to a listed sublease, because the client that linked it may not have come this far.
   const raised = yield* perform(grant(requests, address, home));
   return raised.grantedAt === grantedAt;
 }
 
-/** Returns false if the lease is lost. Adds the groups that the home part lists to `groups`. */
+/** Returns false if the lease is lost. Adds the groups that the home sublease lists to `groups`. */
 export function renewLease(
   requests: Requests,
-  renewPart: RenewPart,
+  renewSublease: RenewSublease,
   lease: LeaseId,
   groups: Set<GroupId>,
 ): Steps<boolean> {
   return underOneLayout(requests, function* (layout) {
-    const home = yield* perform(renewPart(lease, homeOf(layout, lease)));
+    const home = yield* perform(renewSublease(lease, homeOf(layout, lease)));
     if (home === undefined) return false;
     for (const { group } of home.parts) groups.add(group);
-    const parts = yield* performAll(home.parts.map(({ group }) => renewPart(lease, addressOf(layout, group))));
+    const parts = yield* performAll(home.parts.map(({ group }) => renewSublease(lease, addressOf(layout, group))));
     return areIntact(home.parts, parts);
   });
 }
 
 export interface Revocation {
-  /** Whether the home part existed. */
+  /** Whether the home sublease existed. */
   readonly existed: boolean;
-  /** Whether a part in another group did. */
-  readonly hadParts: boolean;
+  /** Whether a sublease in another group did. */
+  readonly hadSubleases: boolean;
 }
 
-/** Adds the groups that the home part listed to `groups`, because a retry no longer finds them there. */
+/** Adds the groups that the home sublease listed to `groups`, because a retry no longer finds them there. */
 export function* revokeLease(
   requests: Requests,
   lease: LeaseId,
@@ -138,7 +139,7 @@ export function* revokeLease(
     return { ...(yield* perform(revoke(home))), home };
   });
   for (const { group } of parts) groups.add(group);
-  if (existed && groups.size === 0) return { existed, hadParts: false };
+  if (existed && groups.size === 0) return { existed, hadSubleases: false };
   try {
     const replies = yield* underOneLayout(requests, (layout) => {
       const isListComplete = existed && splitsOf(layout) === home.splits;
@@ -146,7 +147,7 @@ export function* revokeLease(
       const addresses = addressesOf(layout, others).filter(({ group }) => group !== home.group);
       return performAll(addresses.map(revoke));
     });
-    return { existed, hadParts: replies.some((reply) => reply.existed) };
+    return { existed, hadSubleases: replies.some((reply) => reply.existed) };
   } catch (cause) {
     const { code, message } = cause as KvorumError;
     if (!existed && code === 'forbidden') throw cause;
@@ -163,18 +164,18 @@ function homeOf(layout: Layout, lease: LeaseId, splits = splitsOf(layout)): Grou
   return { group: ancestorOf(countsOf(layout), homeOfLease(lease), splits), splits };
 }
 
-/** The groups, and all groups to which splits may have copied their parts. */
+/** The groups, and all groups to which splits may have copied their subleases. */
 function descendantsOf(layout: Layout, groups: readonly GroupId[]): GroupId[] {
   const counts = countsOf(layout);
   return [...new Set(groups.flatMap((group) => heirsOf(counts, { group, splits: firstSplitsOf(counts, group) })))];
 }
 
-function areIntact(listed: readonly LeasePart[], found: readonly (RenewedLease | undefined)[]): boolean {
+function areIntact(listed: readonly Sublease[], found: readonly (RenewedLease | undefined)[]): boolean {
   return listed.every(({ grantedAt }, index) => found[index]?.grantedAt === grantedAt);
 }
 
-/** Links a part to a lease in its home group. Without `part`, the command only reads the lease's status. */
-function link(requests: Requests, home: GroupAddress, lease: LeaseId, part?: LeasePart): Action<LeaseStatus> {
+/** Links a sublease to a lease in its home group. Without `part`, the command only reads the lease's status. */
+function link(requests: Requests, home: GroupAddress, lease: LeaseId, part?: Sublease): Action<LeaseStatus> {
   return requests.send({ type: 'lease-link', key: NO_KEY, lease, part }, 'lease', home);
 }
 

@@ -53,9 +53,9 @@ export function* describeLock(requests: Requests, name: Uint8Array): Steps<Liste
 export function* breakClaim(requests: Requests, lease: LeaseId): Steps<boolean> {
   for (const type of ['lease-revoke', 'lease-break'] as const) {
     try {
-      const { existed, hadParts } = yield* revokeLease(requests, lease, new Set(), type);
+      const { existed, hadSubleases } = yield* revokeLease(requests, lease, new Set(), type);
       // A claim that a split has moved remains if a revocation was interrupted after the home.
-      return existed || hadParts;
+      return existed || hadSubleases;
     } catch (error) {
       if (!(error instanceof KvorumError && error.code === 'forbidden' && error.outcome === 'not-applied')) throw error;
     }

@@ -1,5 +1,5 @@
 /**
- * Joins the renewals of one turn into one command per group address and 1,000 leases, or fewer if their parts may
+ * Joins the renewals of one turn into one command per group address and 1,000 leases, or fewer if their subleases may
  * not fit into one reply.
  *
  * State: the renewals that wait for the end of the turn. Invariants: each renewal completes once, by its own timeout; a
@@ -8,8 +8,8 @@
 import type { CancelTimer, LeaseId, RenewedLease } from '@kvorum/common';
 import { KvorumError, LEASES_PER_COMMAND_MAX, NO_KEY, PARTITIONS_MAX } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
-import { LEASE_PARTS_PER_REPLY_MAX } from '@kvorum/common/internal';
-import type { RenewPart } from './lease-protocol.ts';
+import { SUBLEASES_PER_REPLY_MAX } from '@kvorum/common/internal';
+import type { RenewSublease } from './lease-protocol.ts';
 import type { Requests } from '../procedures/requests.ts';
 import type { Callback } from '../steps/steps.ts';
 
@@ -33,7 +33,7 @@ export class Renewals {
     this.#requests = requests;
   }
 
-  readonly renewPart: RenewPart = (lease, address) => (timeoutMs, done) => {
+  readonly renewSublease: RenewSublease = (lease, address) => (timeoutMs, done) => {
     if (this.#waiting.size === 0) this.#requests.clock.defer(() => this.#flush());
     const renewal: Renewal = { lease, timeoutMs, done, cancelTimer: undefined };
     const key = address.splits * PARTITIONS_MAX + address.group;
@@ -46,7 +46,7 @@ export class Renewals {
   #flush(): void {
     const waiting = this.#waiting;
     this.#waiting = new Map();
-    const count = Math.min(LEASES_PER_COMMAND_MAX, Math.floor(LEASE_PARTS_PER_REPLY_MAX / this.#requests.partitions));
+    const count = Math.min(LEASES_PER_COMMAND_MAX, Math.floor(SUBLEASES_PER_REPLY_MAX / this.#requests.partitions));
     for (const { address, renewals } of waiting.values())
       while (renewals.length > 0) this.#send(address, renewals.splice(0, count));
   }

@@ -35,7 +35,7 @@ const DISCARD_WAIT_MS = 250;
 export interface Revocable {
   readonly id: LeaseId;
   readonly claim?: KeptLease['claim'];
-  /** The groups, besides the home, that are known to have a part. */
+  /** The groups, besides the home, that are known to have a sublease. */
   readonly groups: Set<GroupId>;
 }
 

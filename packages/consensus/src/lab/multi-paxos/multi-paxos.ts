@@ -42,7 +42,7 @@ import { AcceptorState } from './acceptor-state.ts';
 import type { PhaseOneMessage, PhaseOneMessageOf } from './messages.ts';
 import { PhaseOne } from './phase-one.ts';
 import { PhaseTwo } from './phase-two.ts';
-import type { MultiPaxosParts } from './parts.ts';
+import type { MultiPaxosComponents } from './components.ts';
 import type { MultiPaxosHardState, MultiPaxosTypes, RecoveredMultiPaxos } from './types.ts';
 
 export interface MultiPaxosOptions {
@@ -65,16 +65,16 @@ const newMember: RecoveredMultiPaxos = {
 };
 
 export class MultiPaxos extends TermReplica<PhaseOneMessage, MultiPaxosHardState, PhaseOne> {
-  readonly #parts: MultiPaxosParts;
+  readonly #components: MultiPaxosComponents;
   readonly #place: number;
 
   constructor(options: MultiPaxosOptions) {
     const { self, members, limits = defaultProtocolLimits, recovered = newMember } = options;
     const others = members.filter((member) => member !== self);
     const outbox = new Outbox<MultiPaxosTypes>();
-    const parts = { self, state: new AcceptorState(recovered), outbox, others, limits };
-    super(parts);
-    this.#parts = parts;
+    const components = { self, state: new AcceptorState(recovered), outbox, others, limits };
+    super(components);
+    this.#components = components;
     this.#place = members.indexOf(self);
     invariant(this.#place >= 0, `node ${self} is not a member`);
   }
@@ -91,7 +91,7 @@ export class MultiPaxos extends TermReplica<PhaseOneMessage, MultiPaxosHardState
    * highest ballot that it has seen.
    */
   #onPrepare(to: NodeId, { term, from: asked }: PhaseOneMessageOf<'prepare'>): void {
-    const { limits, outbox, state } = this.#parts;
+    const { limits, outbox, state } = this.#components;
     const { accepted, log, logTerms } = state;
     const from = Math.max(asked, log.compactedIndex);
     const entries = from < log.length ? log.chunk(from, limits.messageEntryBytesMax) : [];
@@ -102,17 +102,17 @@ export class MultiPaxos extends TermReplica<PhaseOneMessage, MultiPaxosHardState
   }
 
   protected override onSupport(): void {
-    if (this.role.kind === 'candidate' && this.role.finish()) this.lead(new PhaseTwo(this.#parts));
+    if (this.role.kind === 'candidate' && this.role.finish()) this.lead(new PhaseTwo(this.#components));
   }
 
   /** Starts phase 1 with this member's next ballot, or continues it as long as no higher ballot has been seen. */
   protected override stand(): void {
-    const { outbox, self, state } = this.#parts;
+    const { outbox, self, state } = this.#components;
     if (this.role.kind !== 'candidate') {
       let ballot = state.term + 1;
       while (!this.hasTurn(ballot)) ballot += 1;
       state.enterTerm(ballot);
-      this.role = new PhaseOne(this.#parts);
+      this.role = new PhaseOne(this.#components);
       outbox.emit({ type: 'standing', term: { number: ballot, node: self } });
     }
     this.role.ask();
@@ -128,7 +128,7 @@ export class MultiPaxos extends TermReplica<PhaseOneMessage, MultiPaxosHardState
    * one (Lamport, 2001, section 2.5).
    */
   protected override hasTurn(ballot: number): boolean {
-    return (this.#place + ballot - 1) % (this.#parts.others.length + 1) === 0;
+    return (this.#place + ballot - 1) % (this.#components.others.length + 1) === 0;
   }
 
   /**

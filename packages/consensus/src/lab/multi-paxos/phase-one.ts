@@ -9,25 +9,25 @@ import { majorityOf } from '../../quorum.ts';
 import { LogTerms } from '../term-log/terms.ts';
 import { acceptedAt } from './accepted.ts';
 import type { PhaseOneMessageOf } from './messages.ts';
-import type { MultiPaxosParts } from './parts.ts';
+import type { MultiPaxosComponents } from './components.ts';
 
 /** What one member has accepted, as far as its entries have arrived. */
 type Promised = Omit<PhaseOneMessageOf<'promise'>, 'type' | 'term' | 'compactedIndex'>;
 
 export class PhaseOne {
   readonly kind = 'candidate';
-  readonly #parts: MultiPaxosParts;
+  readonly #components: MultiPaxosComponents;
   /** The first position that the candidate asks for. All earlier ones are decided. */
   #from = 0;
   readonly #promises = new Map<NodeId, Promised>();
 
-  constructor(parts: MultiPaxosParts) {
-    this.#parts = parts;
+  constructor(components: MultiPaxosComponents) {
+    this.#components = components;
   }
 
   /** Sends or resends a prepare to each member whose promise is incomplete. */
   ask(): void {
-    const { others, state } = this.#parts;
+    const { others, state } = this.#components;
     // A snapshot may have been installed.
     if (this.#from !== state.decidedIndex) this.#promises.clear();
     this.#from = state.decidedIndex;
@@ -36,7 +36,7 @@ export class PhaseOne {
 
   #prepare(member: NodeId): void {
     const from = this.#from + (this.#promises.get(member)?.entries.length ?? 0);
-    this.#parts.outbox.sendAfterPersist(member, { type: 'prepare', term: this.#parts.state.term, from });
+    this.#components.outbox.sendAfterPersist(member, { type: 'prepare', term: this.#components.state.term, from });
   }
 
   onPromise(member: NodeId, message: PhaseOneMessageOf<'promise'>): void {
@@ -45,7 +45,7 @@ export class PhaseOne {
     const entries = this.#promises.get(member)?.entries ?? [];
     const next = this.#from + entries.length;
     if (message.compactedIndex > next) {
-      this.#parts.outbox.emit({ type: 'snapshot-needed', from: member, atLeast: message.compactedIndex });
+      this.#components.outbox.emit({ type: 'snapshot-needed', from: member, atLeast: message.compactedIndex });
       return;
     }
     // This is not the part that was requested.
@@ -66,7 +66,7 @@ export class PhaseOne {
    * it is on disk.
    */
   finish(): boolean {
-    const { others, state } = this.#parts;
+    const { others, state } = this.#components;
     const complete = others.filter((member) => this.#isComplete(member));
     const isPromised = complete.length + 1 >= majorityOf(others.length + 1);
     if (!isPromised || !state.isTermDurable || this.#from !== state.decidedIndex) return false;
@@ -79,7 +79,7 @@ export class PhaseOne {
    * nothing after it that could be chosen, and drops out. So the result is one member's log.
    */
   #highest(promises: readonly Promised[]): Promised {
-    const { accepted, log, logTerms } = this.#parts.state;
+    const { accepted, log, logTerms } = this.#components.state;
     const from = this.#from;
     const own = {
       from,
@@ -103,7 +103,7 @@ export class PhaseOne {
   }
 
   #adopt({ entries, logLength, logTerms }: { readonly entries: readonly Entry[] } & Promised): void {
-    const { state } = this.#parts;
+    const { state } = this.#components;
     const terms = new LogTerms(logTerms);
     let from = this.#from;
     while (from < logLength) {

@@ -3,13 +3,13 @@
  * once a majority has accepted it in this ballot (Lamport, 2001, sections 2.2 and 3).
  */
 import { TermLeader } from '../term-log/term-leader.ts';
-import type { MultiPaxosParts } from './parts.ts';
+import type { MultiPaxosComponents } from './components.ts';
 
 export class PhaseTwo extends TermLeader {
-  constructor(parts: MultiPaxosParts) {
-    const { state } = parts;
+  constructor(components: MultiPaxosComponents) {
+    const { state } = components;
     state.acceptAll();
-    super(parts, state.log.length);
+    super(components, state.log.length);
   }
 
   /**

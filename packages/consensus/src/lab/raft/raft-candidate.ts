@@ -5,18 +5,18 @@
 import type { NodeId } from '@kvorum/common';
 import { majorityOf } from '../../quorum.ts';
 import type { RaftMessageOf } from './messages.ts';
-import type { RaftParts } from './parts.ts';
+import type { RaftComponents } from './components.ts';
 
 export class RaftCandidate {
   readonly kind = 'candidate';
-  readonly #parts: RaftParts;
+  readonly #components: RaftComponents;
   /** The members that granted a pre-vote or, once the term has begun, a vote. The candidate itself is included. */
   #supporters: Set<NodeId>;
   #stands = false;
 
-  constructor(parts: RaftParts) {
-    this.#parts = parts;
-    this.#supporters = new Set([parts.self]);
+  constructor(components: RaftComponents) {
+    this.#components = components;
+    this.#supporters = new Set([components.self]);
   }
 
   /** Whether it has begun a term, and asks for votes. */
@@ -26,15 +26,15 @@ export class RaftCandidate {
 
   /** Whether it has the votes of a majority in its term; its own counts once it is on disk. */
   get elected(): boolean {
-    return this.#stands && this.#hasMajority() && this.#parts.state.isTermDurable;
+    return this.#stands && this.#hasMajority() && this.#components.state.isTermDurable;
   }
 
   #hasMajority(): boolean {
-    return this.#supporters.size >= majorityOf(this.#parts.others.length + 1);
+    return this.#supporters.size >= majorityOf(this.#components.others.length + 1);
   }
 
   start(): void {
-    const { others, outbox, state } = this.#parts;
+    const { others, outbox, state } = this.#components;
     for (const member of others) {
       outbox.send(member, { type: 'ask-pre-vote', term: state.term + 1, ...this.#logEnd() });
     }
@@ -42,7 +42,7 @@ export class RaftCandidate {
   }
 
   onPreVote(from: NodeId, { term }: RaftMessageOf<'pre-vote'>): void {
-    if (this.#stands || term !== this.#parts.state.term + 1) return;
+    if (this.#stands || term !== this.#components.state.term + 1) return;
     this.#supporters.add(from);
     this.#standIfSupported();
   }
@@ -53,7 +53,7 @@ export class RaftCandidate {
 
   /** Begins a term, and asks for votes. */
   stand(): void {
-    const { others, outbox, self, state } = this.#parts;
+    const { others, outbox, self, state } = this.#components;
     state.enterTerm(state.term + 1);
     state.voteFor(self);
     this.#stands = true;
@@ -70,7 +70,7 @@ export class RaftCandidate {
   }
 
   #logEnd(): { readonly lastTerm: number; readonly logLength: number } {
-    const { lastTerm, log } = this.#parts.state;
+    const { lastTerm, log } = this.#components.state;
     return { lastTerm, logLength: log.length };
   }
 }

@@ -32,7 +32,7 @@ import type { RaftElectionMessage, RaftMessageOf } from './messages.ts';
 import { RaftCandidate } from './raft-candidate.ts';
 import { RaftLeader } from './raft-leader.ts';
 import { RaftState } from './raft-state.ts';
-import type { RaftParts } from './parts.ts';
+import type { RaftComponents } from './components.ts';
 import type { RaftHardState, RaftTypes, RecoveredRaft } from './types.ts';
 
 export interface RaftOptions {
@@ -54,7 +54,7 @@ const newMember: RecoveredRaft = {
 };
 
 export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCandidate> {
-  readonly #parts: RaftParts;
+  readonly #components: RaftComponents;
   readonly #place: number;
   readonly #firstEntry: Entry;
 
@@ -62,9 +62,9 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
     const { self, members, emptyPayload, limits = defaultProtocolLimits, recovered = newMember } = options;
     const others = members.filter((member) => member !== self);
     const outbox = new Outbox<RaftTypes>();
-    const parts = { self, state: new RaftState(recovered), outbox, others, limits };
-    super(parts);
-    this.#parts = parts;
+    const components = { self, state: new RaftState(recovered), outbox, others, limits };
+    super(components);
+    this.#components = components;
     this.#place = members.indexOf(self);
     invariant(this.#place >= 0, `node ${self} is not a member`);
     this.#firstEntry = { kind: 'command', payload: emptyPayload };
@@ -91,14 +91,14 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
    * rejoining member cannot depose the leader.
    */
   #onAskPreVote(from: NodeId, { term, lastTerm, logLength }: RaftMessageOf<'ask-pre-vote'>): void {
-    const { outbox, state } = this.#parts;
+    const { outbox, state } = this.#components;
     if (term <= state.term) return this.answerOutdated(from);
     if (this.seesLeader || !state.isUpToDate(lastTerm, logLength)) return;
     outbox.send(from, { type: 'pre-vote', term });
   }
 
   #onAskVote(from: NodeId, { term, lastTerm, logLength }: RaftMessageOf<'ask-vote'>): void {
-    const { outbox, state } = this.#parts;
+    const { outbox, state } = this.#components;
     if (!state.isUpToDate(lastTerm, logLength) || !state.voteFor(from)) return;
     outbox.sendAfterPersist(from, { type: 'vote', term });
     this.silentRounds = 0;
@@ -108,11 +108,11 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
     if (this.role.kind !== 'candidate' || !this.role.stands) return;
     // Starting an election resets the election timeout.
     this.silentRounds = 0;
-    if (this.role.elected) this.lead(new RaftLeader(this.#parts, this.#firstEntry));
+    if (this.role.elected) this.lead(new RaftLeader(this.#components, this.#firstEntry));
   }
 
   protected override stand(): void {
-    const candidate = new RaftCandidate(this.#parts);
+    const candidate = new RaftCandidate(this.#components);
     this.role = candidate;
     candidate.start();
     this.onSupport();
@@ -122,17 +122,17 @@ export class Raft extends TermReplica<RaftElectionMessage, RaftHardState, RaftCa
    * Starts an election at once. A leadership transfer skips PreVote, because the leader itself asked for the election.
    */
   protected override takeOver(): void {
-    const candidate = new RaftCandidate(this.#parts);
+    const candidate = new RaftCandidate(this.#components);
     this.role = candidate;
     candidate.stand();
     this.onSupport();
   }
 
   protected override hasTurn(term: number): boolean {
-    return (this.#place + term - 1) % (this.#parts.others.length + 1) === 0;
+    return (this.#place + term - 1) % (this.#components.others.length + 1) === 0;
   }
 
   protected override isCutOff(leader: TermLeader): boolean {
-    return leader.roundsWithoutQuorum >= this.#parts.limits.quorumLostRoundsMax;
+    return leader.roundsWithoutQuorum >= this.#components.limits.quorumLostRoundsMax;
   }
 }

@@ -4,18 +4,18 @@
  */
 import type { NodeId } from '@kvorum/common';
 import type { TermMessageOf } from './messages.ts';
-import type { TermParts } from './parts.ts';
+import type { TermComponents } from './components.ts';
 
 export class TermFollower {
   readonly kind = 'follower';
-  readonly #parts: TermParts;
+  readonly #components: TermComponents;
 
-  constructor(parts: TermParts) {
-    this.#parts = parts;
+  constructor(components: TermComponents) {
+    this.#components = components;
   }
 
   onAppend(from: NodeId, message: TermMessageOf<'append'>): void {
-    const { state } = this.#parts;
+    const { state } = this.#components;
     if (!state.matches(message.from, message.termBefore)) return this.#answerUnmatched(from, message);
     state.takeEntries(message.from, message.entriesTerm, message.entries);
     // Local entries beyond the appended ones may come from another leader, so they do not count as matched.
@@ -29,7 +29,7 @@ export class TermFollower {
    * never points below the decided prefix.
    */
   #answerUnmatched(to: NodeId, { from, termBefore }: TermMessageOf<'append'>): void {
-    const { outbox, state } = this.#parts;
+    const { outbox, state } = this.#components;
     const agreed = state.logTerms.mayAgree(Math.min(from, state.log.length), termBefore);
     const hintIndex = Math.max(agreed, state.decidedIndex);
     const hintTerm = state.logTerms.before(hintIndex);
@@ -37,22 +37,22 @@ export class TermFollower {
   }
 
   onCommit({ decidedIndex }: TermMessageOf<'commit'>): void {
-    this.#parts.state.decide(decidedIndex);
+    this.#components.state.decide(decidedIndex);
   }
 
   onOfferSnapshot(from: NodeId, { index }: TermMessageOf<'offer-snapshot'>): void {
-    const { outbox, state } = this.#parts;
+    const { outbox, state } = this.#components;
     if (index > state.decidedIndex) outbox.emit({ type: 'snapshot-needed', from, atLeast: index });
     else this.answerDecided(from);
   }
 
   /** Acknowledges the decided prefix, which every later leader's log contains. */
   answerDecided(leader: NodeId): void {
-    this.#answerAppended(leader, this.#parts.state.decidedIndex);
+    this.#answerAppended(leader, this.#components.state.decidedIndex);
   }
 
   #answerAppended(to: NodeId, matchedIndex: number): void {
-    const { outbox, state } = this.#parts;
+    const { outbox, state } = this.#components;
     outbox.sendAfterPersist(to, { type: 'appended', term: state.term, matchedIndex });
   }
 
@@ -61,6 +61,6 @@ export class TermFollower {
    * before it counts.
    */
   onCheckLeader(from: NodeId, { term, round }: TermMessageOf<'check-leader'>): void {
-    this.#parts.outbox.send(from, { type: 'leader-checked', term, round });
+    this.#components.outbox.send(from, { type: 'leader-checked', term, round });
   }
 }

@@ -10,14 +10,14 @@ import { majorityOf } from '../../quorum.ts';
 import { ReadRounds } from '../../read-rounds.ts';
 import type { Refusal, Term } from '../../replicated-log.ts';
 import type { TermMessageOf } from './messages.ts';
-import type { TermParts } from './parts.ts';
+import type { TermComponents } from './components.ts';
 import { Progress } from './progress.ts';
 import type { TermHeartbeat } from './types.ts';
 
 export abstract class TermLeader {
   readonly kind = 'leader';
   readonly term: Term;
-  protected readonly parts: TermParts;
+  protected readonly components: TermComponents;
   readonly #majority: number;
   readonly #reads: ReadRounds;
   readonly #progress: ReadonlyMap<NodeId, Progress>;
@@ -28,9 +28,9 @@ export abstract class TermLeader {
   #successor: NodeId | undefined;
 
   /** Starts to lead. The log must already hold all inherited entries. The first probe of each member is at `from`. */
-  constructor(parts: TermParts, from: number) {
-    const { others, outbox, self, state } = parts;
-    this.parts = parts;
+  constructor(components: TermComponents, from: number) {
+    const { others, outbox, self, state } = components;
+    this.components = components;
     this.term = { number: state.term, node: self };
     this.#majority = majorityOf(others.length + 1);
     this.#reads = new ReadRounds(others);
@@ -60,7 +60,7 @@ export abstract class TermLeader {
   }
 
   #askToLead(member: NodeId): void {
-    this.parts.outbox.send(member, { type: 'timeout-now', term: this.term.number });
+    this.components.outbox.send(member, { type: 'timeout-now', term: this.term.number });
   }
 
   read(ticket: number): void {
@@ -73,7 +73,7 @@ export abstract class TermLeader {
   }
 
   onUnmatched(from: NodeId, message: TermMessageOf<'unmatched'>): void {
-    const { log, logTerms } = this.parts.state;
+    const { log, logTerms } = this.components.state;
     this.#progress.get(from)?.onUnmatched(message, logTerms, log.length);
   }
 
@@ -85,7 +85,7 @@ export abstract class TermLeader {
    * Decides what a majority has on disk. Called after an acknowledgement, and after the leader's own write completes.
    */
   decideMatched(): void {
-    const { state } = this.parts;
+    const { state } = this.components;
     const matched = [state.durableLength, ...[...this.#progress.values()].map((progress) => progress.matchedIndex)];
     matched.sort((a, b) => b - a);
     const index = matched[this.#majority - 1] as number;
@@ -101,11 +101,11 @@ export abstract class TermLeader {
     this.#roundsWithoutQuorum = replies.size + 1 >= this.#majority ? 0 : this.#roundsWithoutQuorum + 1;
     if (hadQuorum && !this.hasQuorum) {
       this.#refuseReads('no-quorum');
-      this.parts.outbox.emit({ type: 'quorum-lost', term: this.term });
+      this.components.outbox.emit({ type: 'quorum-lost', term: this.term });
     }
     for (const [member, progress] of this.#progress) {
       if (delayed?.has(member) === true) continue;
-      progress.onRound(this.parts.limits.stalledAcceptRoundsMax);
+      progress.onRound(this.components.limits.stalledAcceptRoundsMax);
       const known = replies.get(member)?.decidedIndex;
       if (known !== undefined && progress.inFlight === 0) progress.decidedSent = known;
     }
@@ -126,7 +126,7 @@ export abstract class TermLeader {
     this.#successor = undefined;
     const progress = to === undefined ? undefined : this.#progress.get(to);
     if (to === undefined || progress === undefined || progress.probing) return;
-    const { limits, outbox, state } = this.parts;
+    const { limits, outbox, state } = this.components;
     const hasAll = progress.nextIndex === state.log.length;
     if (!hasAll || !state.log.endsWithin(progress.matchedIndex, limits.messageEntryBytesMax)) return;
     this.#askToLead(to);
@@ -134,7 +134,7 @@ export abstract class TermLeader {
   }
 
   #replicate(member: NodeId, progress: Progress): void {
-    const { limits, outbox, state } = this.parts;
+    const { limits, outbox, state } = this.components;
     const { decidedIndex, log, term } = state;
     if (progress.nextIndex < log.compactedIndex) {
       if (!progress.awaiting) outbox.send(member, { type: 'offer-snapshot', term, index: log.compactedIndex });
@@ -155,7 +155,7 @@ export abstract class TermLeader {
   }
 
   #append(member: NodeId, progress: Progress): void {
-    const { limits, outbox, state } = this.parts;
+    const { limits, outbox, state } = this.components;
     const { decidedIndex, log, logTerms, term } = state;
     const from = progress.nextIndex;
     const ofOneTerm = logTerms.endOfRun(from, log.length) - from;
@@ -170,7 +170,7 @@ export abstract class TermLeader {
   }
 
   #serveReads(): void {
-    const { outbox, state } = this.parts;
+    const { outbox, state } = this.components;
     // Until then, an entry that an earlier leader acknowledged may not be known here as decided (Ongaro, 2014, section
     // 6.4).
     if (state.decidedIndex < this.#inheritedIndex) return;
@@ -184,16 +184,17 @@ export abstract class TermLeader {
 
   #finishReads(): void {
     const served = this.#reads.finish();
-    for (const ticket of served?.tickets ?? []) this.parts.outbox.readOutcome({ ticket, index: served?.index ?? 0 });
+    for (const ticket of served?.tickets ?? [])
+      this.components.outbox.readOutcome({ ticket, index: served?.index ?? 0 });
   }
 
   #refuseReads(refusal: Refusal): void {
-    for (const ticket of this.#reads.drain()) this.parts.outbox.readOutcome({ ticket, refusal });
+    for (const ticket of this.#reads.drain()) this.components.outbox.readOutcome({ ticket, refusal });
   }
 
   /** Stops leading, and refuses every unserved read. */
   stepDown(): void {
     this.#refuseReads('not-leader');
-    this.parts.outbox.emit({ type: 'stepped-down', term: this.term });
+    this.components.outbox.emit({ type: 'stepped-down', term: this.term });
   }
 }

@@ -12,7 +12,7 @@ import type { Outbox } from '../../outbox.ts';
 import type { Effects, Input, Refusal, ReplicatedLog, Term } from '../../replicated-log.ts';
 import type { TermLogMessage } from './messages.ts';
 import { isTermLogMessage } from './messages.ts';
-import type { TermParts } from './parts.ts';
+import type { TermComponents } from './components.ts';
 import { TermFollower } from './term-follower.ts';
 import type { TermLeader } from './term-leader.ts';
 import type { TermState } from './term-state.ts';
@@ -30,7 +30,7 @@ const answers: ReadonlySet<string> = new Set([
   'promise',
 ]);
 
-interface ReplicaParts<M, H extends TermHardState> extends TermParts {
+interface ReplicaComponents<M, H extends TermHardState> extends TermComponents {
   readonly state: TermState<H>;
   readonly outbox: Outbox<TermLogTypes<M | TermLogMessage, H>>;
 }
@@ -44,7 +44,7 @@ export abstract class TermReplica<
   H extends TermHardState,
   C extends { readonly kind: 'candidate' },
 > implements ReplicatedLog<TermLogTypes<M | TermLogMessage, H>> {
-  readonly #parts: ReplicaParts<M, H>;
+  readonly #components: ReplicaComponents<M, H>;
   readonly #state: TermState<H>;
   readonly #outbox: Outbox<TermLogTypes<M | TermLogMessage, H>>;
   readonly #follower: TermFollower;
@@ -60,11 +60,11 @@ export abstract class TermReplica<
   protected silentRounds = 0;
   #lastHeartbeat: TermHeartbeat | undefined;
 
-  protected constructor(parts: ReplicaParts<M, H>) {
-    this.#parts = parts;
-    this.#state = parts.state;
-    this.#outbox = parts.outbox;
-    this.#follower = new TermFollower(parts);
+  protected constructor(components: ReplicaComponents<M, H>) {
+    this.#components = components;
+    this.#state = components.state;
+    this.#outbox = components.outbox;
+    this.#follower = new TermFollower(components);
     this.role = this.#follower;
   }
 
@@ -133,7 +133,8 @@ export abstract class TermReplica<
     switch (input.type) {
       case 'message': {
         const { from, message } = input;
-        if (this.#parts.others.includes(from) && this.#isKnownOrNear(from, message.term)) this.onMessage(from, message);
+        if (this.#components.others.includes(from) && this.#isKnownOrNear(from, message.term))
+          this.onMessage(from, message);
         return;
       }
       case 'propose': {

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { performance, PerformanceObserver } from 'node:perf_hooks';
 import type { Clock, Metrics, Timings } from '@kvorum/common';
-import { DATA_PARTS } from '../storage/data-parts.ts';
+import { SUBDIRECTORIES } from '../storage/subdirectories.ts';
 import { SpaceMeter } from '../storage/free-space.ts';
 import { LoopWatch } from './loop-watch.ts';
 import { watchSaturation } from './saturation.ts';
@@ -75,7 +75,7 @@ function watchLoop(metrics: Metrics, clock: Clock, periodMs: number, onPeriod: (
 }
 
 function watchDisk(metrics: Metrics, clock: Clock, periodMs: number, directory: string): DiskSpace {
-  const meters = DATA_PARTS.map((part) => new SpaceMeter(path.join(directory, part)));
+  const meters = SUBDIRECTORIES.map((part) => new SpaceMeter(path.join(directory, part)));
   const space: DiskSpace = {};
   const look = async (): Promise<void> => {
     const spaces = await Promise.all(meters.map((meter) => meter.measure()));

@@ -8,7 +8,7 @@
 import { statSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { DATA_PARTS } from './data-parts.ts';
+import { SUBDIRECTORIES } from './subdirectories.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { systemErrorOf } from './system-error.ts';
 
@@ -32,7 +32,7 @@ export function watchDirectory(
   isErasing = (): boolean => false,
   onIntact = (): void => undefined,
 ): void {
-  const parts = DATA_PARTS.map((name) => path.join(directory, name));
+  const parts = SUBDIRECTORIES.map((name) => path.join(directory, name));
   const inodes = parts.map((part) => statSync(part, { bigint: true }).ino);
   const check = async (): Promise<void> => {
     for (const [at, part] of parts.entries()) {

@@ -5,7 +5,7 @@
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { retryIfHeld } from '@kvorum/client/held-files/internal';
-import { namesIn } from './data-parts.ts';
+import { namesIn } from './subdirectories.ts';
 import { STORAGE_FILE } from './set-aside.ts';
 import { syncDirectory } from './sync-directory.ts';
 import type { KnownLog } from './write-ahead-log/recovery.ts';

@@ -8,7 +8,7 @@
 import { existsSync, readdirSync, rmdirSync, rmSync, unlinkSync } from 'node:fs';
 import path from 'node:path';
 import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
-import { namesIn } from './data-parts.ts';
+import { namesIn } from './subdirectories.ts';
 
 const PARTS = ['records', 'state', 'log'];
 const FILES = ['SCRUB', 'FORMAT.new', 'FORMAT'];

@@ -18,7 +18,7 @@ import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import { releaseOf } from '@kvorum/common/internal';
 import { UnknownFormat } from '../../core/index.ts';
 import { FIRST_RELEASED_FORMAT, NEWEST_VERSION, PREVIOUS_VERSION } from '../../core/layout/cluster-version.ts';
-import { checkParts, DATA_PARTS, mountAdvice, namesIn } from './data-parts.ts';
+import { checkSubdirectories, SUBDIRECTORIES, mountAdvice, namesIn } from './subdirectories.ts';
 import { DirectoryUnusable } from './directory-unusable.ts';
 import { holdsLmdbFiles, migrationAdvice } from './lmdb-directory.ts';
 import { syncDirectory } from './sync-directory.ts';
@@ -66,7 +66,7 @@ export function refuseOtherFormats(directory: string): void {
  */
 export function readDataFormat(directory: string): number | undefined {
   refuseOtherFormats(directory);
-  checkParts(directory);
+  checkSubdirectories(directory);
   const found = declaredFormat(directory);
   const file = path.join(directory, NAME);
   if (found !== undefined || (!existsSync(file) && dataFilesIn(directory).length === 0)) return found;
@@ -88,7 +88,7 @@ function declaredFormat(directory: string): number | undefined {
 
 /** Returns the relative paths of the files in all parts. Empty parts, such as new mount points, have none. */
 function dataFilesIn(directory: string): string[] {
-  return DATA_PARTS.flatMap((part) => namesIn(path.join(directory, part)).map((name) => `${part}/${name}`));
+  return SUBDIRECTORIES.flatMap((part) => namesIn(path.join(directory, part)).map((name) => `${part}/${name}`));
 }
 
 export function hasNodeRecords(directory: string): boolean {
@@ -117,7 +117,7 @@ export function checkDataFormat(directory: string): void {
 
 /** A path one level above or below a node's data looks like a new directory. */
 function refuseWrongLevel(directory: string): void {
-  const parent = DATA_PARTS.includes(path.basename(directory)) ? [path.dirname(directory)] : [];
+  const parent = SUBDIRECTORIES.includes(path.basename(directory)) ? [path.dirname(directory)] : [];
   const nearby = [...parent, ...namesIn(directory).map((name) => path.join(directory, name))];
   const meant = nearby.find(
     (each) => holdsLmdbFiles(each) || (existsSync(path.join(each, NAME)) && hasNodeRecords(each)),

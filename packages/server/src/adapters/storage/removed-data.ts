@@ -6,7 +6,7 @@ import path from 'node:path';
 import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import type { Logger } from '@kvorum/common';
 import type { Disposal } from '../../core/storage/disposal.ts';
-import { DATA_PARTS, namesIn } from './data-parts.ts';
+import { SUBDIRECTORIES, namesIn } from './subdirectories.ts';
 import { STORAGE_FILE, unusedName } from './set-aside.ts';
 import type { Storages } from './storages.ts';
 import { syncDirectory, syncPathBlocking } from './sync-directory.ts';
@@ -59,7 +59,7 @@ function copyAtomically(directory: string, copy: string): void {
 /** Synchronous, so that no compaction replaces a journal or its tables meanwhile. */
 function copyDataDirectory(directory: string, copy: string): void {
   mkdirSync(copy, { mode: 0o700 });
-  for (const part of DATA_PARTS) {
+  for (const part of SUBDIRECTORIES) {
     const [from, to] = [path.join(directory, part), path.join(copy, part)];
     mkdirSync(to, { mode: 0o700 });
     for (const name of namesIn(from).filter((each) => STORAGE_FILE.test(each) && each !== 'fresh'))

@@ -9,7 +9,7 @@ import { defaultLimits } from '@kvorum/common';
 import type { NodeRecord } from '../../core/index.ts';
 import { CorruptRecord, Irreparable, protocols, readIdentity, recordsToRepair } from '../../core/index.ts';
 import { claimDirectory } from './data-directory.ts';
-import { DATA_PARTS, isLink, namesIn } from './data-parts.ts';
+import { SUBDIRECTORIES, isLink, namesIn } from './subdirectories.ts';
 import type { OwnRecords } from './databases.ts';
 import { openRecords } from './databases.ts';
 import { inspect, optionsForPeople } from './inspection.ts';
@@ -67,7 +67,7 @@ function giveToOwner(directory: string): void {
   };
   for (const name of namesIn(directory)) give(path.join(directory, name));
   // A link may lead to a directory that also holds files of others.
-  for (const part of DATA_PARTS.map((name) => path.join(directory, name)).filter(isLink)) {
+  for (const part of SUBDIRECTORIES.map((name) => path.join(directory, name)).filter(isLink)) {
     const own = namesIn(part).filter((name) => STORAGE_FILE.test(name) || /^damaged-\d+$/.test(name));
     for (const name of own) give(path.join(part, name));
   }

@@ -7,7 +7,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { rename, rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import { retryIfHeld } from '@kvorum/client/held-files/internal';
-import { isLink, namesIn } from './data-parts.ts';
+import { isLink, namesIn } from './subdirectories.ts';
 import { makeDirectory, syncDirectory } from './sync-directory.ts';
 
 /**

@@ -3,7 +3,7 @@ import { closeSync, fsyncSync, openSync, readSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import { ballastPath } from './ballast.ts';
-import { DATA_PARTS, namesIn } from './data-parts.ts';
+import { SUBDIRECTORIES, namesIn } from './subdirectories.ts';
 import { syncDirectory } from './sync-directory.ts';
 import { segmentName, segmentsIn } from './write-ahead-log/recovery.ts';
 import { decodeHeader, HEADER_BYTES } from './write-ahead-log/segment-format.ts';
@@ -13,7 +13,7 @@ import { decodeHeader, HEADER_BYTES } from './write-ahead-log/segment-format.ts'
  * CorruptRecord.
  */
 export function removeSpareFiles(directory: string): void {
-  const unfinished = DATA_PARTS.map((part) => path.join(directory, part, 'fresh'));
+  const unfinished = SUBDIRECTORIES.map((part) => path.join(directory, part, 'fresh'));
   for (const file of [ballastPath(directory), ...unfinished, ...freeSegments(path.join(directory, 'log'))])
     retryIfHeldSync(() => rmSync(file, { force: true }));
 }

@@ -10,7 +10,7 @@ import { CorruptRecord, readSealed, seal } from '../../core/index.ts';
 import type { RebuildStorage } from '../../core/storage/rebuild-storage.ts';
 import { descriptorLimit } from '../process/descriptor-limit.ts';
 import { startThread } from '../process/start-thread.ts';
-import { isEmptyDirectory } from './data-parts.ts';
+import { isEmptyDirectory } from './subdirectories.ts';
 import type { DatabaseOptions, OwnState } from './databases.ts';
 import { DiskReads } from './disk-reads.ts';
 import { DiskWatch } from './disk-watch.ts';

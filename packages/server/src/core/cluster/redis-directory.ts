@@ -38,7 +38,7 @@ export interface DirectoryMember {
     incarnationOf(node: NodeId): number;
     silentForMs(node: NodeId): number;
   };
-  readonly parts: {
+  readonly components: {
     readonly complaints: { readonly isShunned: boolean };
     readonly disk: { readonly isImpaired: boolean };
     readonly fitness: { readonly reachesQuorum: boolean; readonly hasCaughtUp: boolean };
@@ -121,7 +121,7 @@ export class RedisDirectory {
   /** The port to send clients to; undefined if there is none, or this node is in no position to know. */
   get primary(): RedisPortView | undefined {
     const member = this.#host.member();
-    if (member === undefined || !member.isNamed || !member.parts.fitness.reachesQuorum) return undefined;
+    if (member === undefined || !member.isNamed || !member.components.fitness.reachesQuorum) return undefined;
     const report = this.#reportOf(member, this.#named);
     return report && viewOf(member, this.#named, report);
   }
@@ -205,7 +205,7 @@ export class RedisDirectory {
   }
 
   #dismissIfReplaced(member: DirectoryMember): void {
-    const isShunned = member.parts.complaints.isShunned && !this.#isExcused();
+    const isShunned = member.components.complaints.isShunned && !this.#isExcused();
     if (this.#named === member.self) this.#mayHaveSentinelClients = true;
     else if (this.#mayHaveSentinelClients && isShunned && this.#serves(member, this.#named)) {
       this.#mayHaveSentinelClients = false;
@@ -262,7 +262,9 @@ export class RedisDirectory {
 
   #serves(member: DirectoryMember, node: NodeId): boolean {
     if (node !== member.self) return this.#reports.get(node)?.canServe === true && !isSilent(member, node);
-    return member.isNamed && member.parts.fitness.reachesQuorum && this.#port.isListening() && !this.#host.isStopping();
+    return (
+      member.isNamed && member.components.fitness.reachesQuorum && this.#port.isListening() && !this.#host.isStopping()
+    );
   }
 
   #penaltyOf(member: DirectoryMember, node: NodeId): number {
@@ -274,7 +276,7 @@ export class RedisDirectory {
 
   #healthPenalty(member: DirectoryMember): number {
     const node = member.self;
-    let penalty = member.parts.disk.isImpaired || !member.parts.fitness.hasCaughtUp ? FAULT_PENALTY : 0;
+    let penalty = member.components.disk.isImpaired || !member.components.fitness.hasCaughtUp ? FAULT_PENALTY : 0;
     for (const { id, leaving } of member.layout.nodes) {
       if (id === node) penalty += leaving === undefined ? 0 : FAULT_PENALTY;
       else if (isSilent(member, id) || this.#isBlamedBy(member, id)) penalty += 1;
@@ -295,7 +297,7 @@ export class RedisDirectory {
       canServe: this.#serves(member, member.self),
       penalty: this.#penaltyOf(member, member.self),
       blamed: [...this.#reports.keys()].filter(
-        (node) => member.parts.liveness.verdictOf(node, this.#host.clock.monotonicMs()).mustStepDown,
+        (node) => member.components.liveness.verdictOf(node, this.#host.clock.monotonicMs()).mustStepDown,
       ),
       term: this.#term,
       primary: this.#serves(member, this.#primary) ? this.#primary : 0,
@@ -310,7 +312,7 @@ export class RedisDirectory {
 }
 
 function isSilent(member: DirectoryMember, node: NodeId): boolean {
-  return member.parts.heartbeats.hasEnded(node) || member.missedForMs(node) >= LOST_AFTER_MS;
+  return member.components.heartbeats.hasEnded(node) || member.missedForMs(node) >= LOST_AFTER_MS;
 }
 
 /** Whether either node has been removed, or the sender has restarted, possibly without a Redis port. */

@@ -1,7 +1,7 @@
 /**
  * A node: the deterministic core between the ports. It runs unchanged in production and in simulation.
  *
- * This file holds the lifecycle and wires the parts, which own their state.
+ * This file holds the lifecycle and wires the components, which own their state.
  *
  * Invariants: the node serves a layout only after persisting it; after `stop` it calls no port.
  */
@@ -202,12 +202,12 @@ export class NodeCore {
 
   /** @internal */
   get quotas(): QuotaStatus[] {
-    return this.#local.groups?.parts.features.quotas.status ?? [];
+    return this.#local.groups?.components.features.quotas.status ?? [];
   }
 
   /** Tells the cluster that a gateway of this process works on a large request. See grace-period.ts. @internal */
   announceLargeRequest(): void {
-    this.#local.groups?.parts.liveness.announceLargeRequest();
+    this.#local.groups?.components.liveness.announceLargeRequest();
   }
 
   /** Makes this process's Redis port known to the other members. @internal */
@@ -227,7 +227,7 @@ export class NodeCore {
   get reachesCluster(): boolean {
     const { groups, awaitedRaise } = this.#local;
     if (awaitedRaise !== undefined) return false;
-    return groups?.isNamed === true ? groups.parts.fitness.reachesQuorum : this.#joiner.isAnswered;
+    return groups?.isNamed === true ? groups.components.fitness.reachesQuorum : this.#joiner.isAnswered;
   }
 
   /**
@@ -289,7 +289,7 @@ export class NodeCore {
   revisionOf(group: GroupId, scope: KeyScope): number | undefined {
     const { groups } = this.#local;
     const replica = groups?.replicas.get(group);
-    return replica !== undefined && groups?.parts.fitness.isCaughtUp(replica) === true
+    return replica !== undefined && groups?.components.fitness.isCaughtUp(replica) === true
       ? replica.applied.coordination?.keysRevision(replica.applied.revision, scope)
       : undefined;
   }
@@ -343,7 +343,7 @@ export class NodeCore {
     if (awaitedRaise !== undefined) warnings.push(awaitedRaise);
     const uncredited = describeUncredited(status.groups);
     if (uncredited !== undefined) warnings.push(uncredited);
-    const obstacle = this.#local.groups?.parts.rebuildGuard.obstacle;
+    const obstacle = this.#local.groups?.components.rebuildGuard.obstacle;
     const scrub = this.#ports.scrub && { ...this.#ports.scrub.status, obstacle };
     const damage = scrub && describeDamage(scrub);
     if (damage !== undefined) warnings.push(`a file is damaged: ${damage}`);

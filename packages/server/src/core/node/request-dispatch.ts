@@ -1,5 +1,5 @@
 /**
- * Authorizes each decoded client request and hands it to the part that serves it.
+ * Authorizes each decoded client request and hands it to the component that serves it.
  *
  * State: the status report of the current turn. Invariants: no request is served or forwarded before it is authorized;
  * the report is built once per turn, however many requests ask for it, and again only if a scrub is added.
@@ -88,7 +88,7 @@ export class RequestDispatcher {
         if (groups === undefined) responder.reply(NOT_A_MEMBER);
         else if (!groups.isNamed) responder.reply(wrongGroup(groups.layout, REMOVED));
         else if (body.type === 'snapshot')
-          groups.parts.features.snapshots.open(responder, link, body, this.#prefixesOf(link).length > 0);
+          groups.components.features.snapshots.open(responder, link, body, this.#prefixesOf(link).length > 0);
         else groups.exports.start({ group: body.group, splits: body.splits ?? 0 }, responder, link.usage);
         return;
       case 'watch':
@@ -141,7 +141,7 @@ export class RequestDispatcher {
     if (request.type !== 'read' || request.snapshot === undefined)
       return groups.router.submit(this.#withSender(request, link), forward, waiter);
     const invalid = groups.router.check(request);
-    if (invalid === undefined) groups.parts.features.snapshots.read(request, waiter, link);
+    if (invalid === undefined) groups.components.features.snapshots.read(request, waiter, link);
     else waiter.reply(invalid);
   }
 

@@ -15,7 +15,7 @@ import { restoreMarkerOf } from '../state/key-value/restore-table.ts';
 import type { DiskSpace } from '../storage/storage-ports.ts';
 import { NEWEST_VERSION } from '../layout/cluster-version.ts';
 
-interface OtherParts {
+interface OtherComponents {
   readonly joinProblem: string | undefined;
   readonly diskFull: boolean;
   readonly space: DiskSpace | undefined;
@@ -30,11 +30,11 @@ export function nodeStatus(
   options: Pick<NodeOptions, 'address' | 'release' | 'zone'>,
   endpoint: Pick<ClientEndpoint, 'connections' | 'badFrames'>,
   transport: Pick<PeerTransport, 'protocolVersionOf'>,
-  { joinProblem, diskFull, space, stopping, security, wallMs, monotonicMs }: OtherParts,
+  { joinProblem, diskFull, space, stopping, security, wallMs, monotonicMs }: OtherComponents,
 ): NodeStatus {
   const formation = state.type === 'new' ? state.formation : undefined;
   const { node, clusterId, instance, incarnation } = identity;
-  const parts = groups?.parts;
+  const components = groups?.components;
   return {
     node,
     clusterId,
@@ -56,21 +56,21 @@ export function nodeStatus(
       zone: entry.zone,
       leaving: entry.leaving,
       suspected: groups.suspects(entry.id),
-      ...symptomsOf(groups.parts.heartbeats.healthOf(entry.id), monotonicMs),
+      ...symptomsOf(groups.components.heartbeats.healthOf(entry.id), monotonicMs),
       peerProtocol: transport.protocolVersionOf?.(entry.id) || undefined,
-      clockOffsetMs: groups.parts.clocks.offsetMsOf(entry.id),
+      clockOffsetMs: groups.components.clocks.offsetMsOf(entry.id),
     })),
     heartbeatDelayMs: groups?.heartbeatDelayMs,
     diskStalled: groups?.isDiskStalled ?? false,
     diskFull,
     diskLow: space?.isLow ?? false,
-    slowDisk: parts?.diskSpeed.status,
-    erratic: parts?.complaints.isShunned || undefined,
+    slowDisk: components?.diskSpeed.status,
+    erratic: components?.complaints.isShunned || undefined,
     stopping,
-    reachesQuorum: parts && awaitedRaise === undefined && parts.fitness.reachesQuorum,
-    caughtUpSinceStart: parts?.fitness.hasCaughtUp,
-    newcomer: parts?.fitness.isNewcomer || undefined,
-    ...parts?.features.status,
+    reachesQuorum: components && awaitedRaise === undefined && components.fitness.reachesQuorum,
+    caughtUpSinceStart: components?.fitness.hasCaughtUp,
+    newcomer: components?.fitness.isNewcomer || undefined,
+    ...components?.features.status,
     security,
     clients: endpoint.connections,
     badFrames: endpoint.badFrames + (groups?.badFrames ?? 0),
@@ -81,7 +81,7 @@ export function nodeStatus(
       configuration: replica.log.configuration?.number,
       voters: replica.log.configuration?.members,
       voting: replica.isVoter,
-      caughtUp: replica.members.includes(node) ? parts?.fitness.isCaughtUp(replica) : undefined,
+      caughtUp: replica.members.includes(node) ? components?.fitness.isCaughtUp(replica) : undefined,
       keysRevision: replica.applied.coordination?.keysRevision(replica.applied.revision, 'all'),
       historyLimits: replica.applied.historyLimits,
       hiddenKeysRevision: replica.applied.coordination?.keysRevision(replica.applied.revision, 'hidden'),

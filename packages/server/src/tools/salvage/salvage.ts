@@ -43,7 +43,7 @@ import {
   nodeNames,
   REDIS_DATABASE_1_KEY,
 } from '@kvorum/common/internal';
-import { DATA_PARTS } from '../../adapters/storage/data-parts.ts';
+import { SUBDIRECTORIES } from '../../adapters/storage/subdirectories.ts';
 import { checkCollections } from './collections.ts';
 import { Damage } from './damage.ts';
 import type { Pace } from './pace.ts';
@@ -101,7 +101,7 @@ function checkOutput(output: string, directories: readonly string[]): void {
   const folder = realpathSync.native(parent) + path.sep;
   // A part may be a link to another disk.
   const owner = directories
-    .flatMap((directory) => [directory, ...DATA_PARTS.map((part) => path.join(directory, part))])
+    .flatMap((directory) => [directory, ...SUBDIRECTORIES.map((part) => path.join(directory, part))])
     .find((each) => existsSync(each) && folder.startsWith(realpathSync.native(each) + path.sep));
   if (owner !== undefined)
     throw new Refusal(`${output} is inside ${owner}, which must not change; choose another --output`);

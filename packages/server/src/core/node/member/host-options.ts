@@ -1,5 +1,5 @@
 /**
- * The ports and options of `HostedGroups`, shared with its parts.
+ * The ports and options of `HostedGroups`, shared with its components.
  */
 import type {
   Address,

@@ -1,6 +1,6 @@
 /**
- * A running member, as the rest of its node sees it. The work and the state are in its parts: member-parts.ts creates
- * them, and this class calls their hooks. docs/internals/architecture.md describes the data path.
+ * A running member, as the rest of its node sees it. The work and the state are in its components: member-components.ts
+ * creates them, and this class calls their hooks. docs/internals/architecture.md describes the data path.
  */
 import type { Address, CheckInState, GroupId, Layout, NodeId, NodeLayout } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
@@ -17,8 +17,8 @@ import { GroupLimits } from '../../support/group-limits.ts';
 import { fitToVolume } from '../../storage/fit-to-volume.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import { LayoutApplier } from './layout-applier.ts';
-import type { MemberParts } from './member-parts.ts';
-import { wireParts } from './member-parts.ts';
+import type { MemberComponents } from './member-components.ts';
+import { wireComponents } from './member-components.ts';
 import type { NodeLoop } from './node-loop.ts';
 import { PeerDispatcher } from './peer-dispatch.ts';
 import { ReplicaEvents } from './replica-events.ts';
@@ -27,9 +27,9 @@ import { RoundDelivery } from './round-delivery.ts';
 import type { Upcalls } from './wiring/wiring.ts';
 
 interface Hooks {
-  /** Does the part's periodic work. `replies` are the peers' answers in the round that has ended. */
+  /** Does the component's periodic work. `replies` are the peers' answers in the round that has ended. */
   onHeartbeatRound?(replies: HeartbeatReplies): void;
-  /** Cancels the part's timers, releases what it holds, and refuses the requests that wait in it. */
+  /** Cancels the component's timers, releases what it holds, and refuses the requests that wait in it. */
   stop?(): void;
 }
 
@@ -39,7 +39,7 @@ export class HostedGroups implements Member {
   readonly exports: Exports;
   readonly watches: WatchHub;
   /** @internal */
-  readonly parts: MemberParts;
+  readonly components: MemberComponents;
   readonly #ports: HostPorts;
   readonly #options: HostOptions;
   readonly #dispatcher: PeerDispatcher;
@@ -58,88 +58,88 @@ export class HostedGroups implements Member {
     const upcalls: Upcalls = {
       onHeartbeatRound: (replies) => this.#onHeartbeatRound(replies),
       sendToLeader: (request, waiter) => this.router.submitInternal(request, waiter),
-      features: () => parts.features,
+      features: () => components.features,
       connect: (layout) => layoutApplier.connect(layout),
       onLayoutAdopted: (layout, former) => layoutApplier.onAdopted(layout, former),
       createReplica: (group) => factory.create(group),
       onReplicaClosed: (group) => events.onClosed(group),
     };
-    const parts = wireParts({ ports, options: this.#options, loop, upcalls });
-    const dispatcher = new PeerDispatcher(ports, this.#options, parts);
-    const layoutApplier = new LayoutApplier(ports, this.#options, parts, dispatcher);
-    const events = new ReplicaEvents(ports, this.#options, { ...parts, dispatcher, layoutApplier });
-    const factory = new ReplicaFactory(ports, this.#options, { ...parts, events });
-    this.parts = parts;
-    this.router = parts.router;
-    this.exports = parts.features.exports;
-    this.watches = parts.features.watches;
+    const components = wireComponents({ ports, options: this.#options, loop, upcalls });
+    const dispatcher = new PeerDispatcher(ports, this.#options, components);
+    const layoutApplier = new LayoutApplier(ports, this.#options, components, dispatcher);
+    const events = new ReplicaEvents(ports, this.#options, { ...components, dispatcher, layoutApplier });
+    const factory = new ReplicaFactory(ports, this.#options, { ...components, events });
+    this.components = components;
+    this.router = components.router;
+    this.exports = components.features.exports;
+    this.watches = components.features.watches;
     this.#dispatcher = dispatcher;
     this.#layoutApplier = layoutApplier;
     this.#hooked = this.#inOrder();
-    parts.set.start();
+    components.set.start();
   }
 
-  /** Every part that has a hook, in the order of the calls. The comments name the orderings that matter. */
+  /** Every component that has a hook, in the order of the calls. The comments name the orderings that matter. */
   #inOrder(): readonly Hooks[] {
-    const { parts } = this;
+    const { components } = this;
     return [
       // These stop first, so that no replica opens, no message arrives and no flush begins while the others stop.
-      parts.set,
+      components.set,
       this.#dispatcher,
-      parts.heartbeats,
-      parts.flusher,
+      components.heartbeats,
+      components.flusher,
 
       // The disk is judged first, because most of what follows depends on the verdict.
-      parts.disk,
-      parts.diskSpeed,
-      parts.rebuildGuard,
-      parts.applyHold, // After `rebuildGuard`, whose obstacle ends the hold.
+      components.disk,
+      components.diskSpeed,
+      components.rebuildGuard,
+      components.applyHold, // After `rebuildGuard`, whose obstacle ends the hold.
 
-      // After the disk's parts, since a round with a disk fault is not quiet. Before all that skip quiet rounds.
-      parts.quietRounds,
-      parts.diskStallLog,
-      parts.complaints,
+      // After the disk's components, since a round with a disk fault is not quiet. Before all that skip quiet rounds.
+      components.quietRounds,
+      components.diskStallLog,
+      components.complaints,
 
-      new RoundDelivery(parts, this.#options.measures.leaderless),
-      parts.balancer,
-      parts.layouts,
-      parts.raise,
-      parts.router,
-      parts.sharedTicks,
-      parts.delayNotice, // After the delivery and `router`, which find the delays.
+      new RoundDelivery(components, this.#options.measures.leaderless),
+      components.balancer,
+      components.layouts,
+      components.raise,
+      components.router,
+      components.sharedTicks,
+      components.delayNotice, // After the delivery and `router`, which find the delays.
 
-      parts.sender,
-      parts.receiver,
-      parts.readScheduler,
-      parts.features,
-      parts.learning,
+      components.sender,
+      components.receiver,
+      components.readScheduler,
+      components.features,
+      components.learning,
       this.#layoutApplier,
     ];
   }
 
   get layout(): Layout {
-    return this.parts.layouts.current;
+    return this.components.layouts.current;
   }
 
   get replicas(): ReadonlyMap<GroupId, GroupReplica> {
-    return this.parts.set.replicas;
+    return this.components.set.replicas;
   }
 
   /** Whether the disk holds data of a group that this node no longer hosts. */
   get hasLeftovers(): boolean {
-    return this.parts.set.hasLeftovers;
+    return this.components.set.hasLeftovers;
   }
 
   get heartbeats(): Pick<Heartbeats, 'need' | 'silentForMs' | 'answerOf' | 'incarnationOf'> {
-    return this.parts.heartbeats;
+    return this.components.heartbeats;
   }
 
   get shadows(): Member['shadows'] {
-    return this.parts.features.splits;
+    return this.components.features.splits;
   }
 
   get heartbeatDelayMs(): number {
-    return this.parts.heartbeats.delayMs;
+    return this.components.heartbeats.delayMs;
   }
 
   /** The number of peer frames and messages that failed to decode. */
@@ -160,33 +160,33 @@ export class HostedGroups implements Member {
       this.layout.groups.every(({ id, members }) => this.replicas.has(id) || !members.includes(this.self)) &&
       [...this.replicas.values()].every(
         (replica) =>
-          (replica.healthy && !this.parts.disk.leadsReadOnly(replica)) || !replica.members.includes(this.self),
+          (replica.healthy && !this.components.disk.leadsReadOnly(replica)) || !replica.members.includes(this.self),
       )
     );
   }
 
   /** Whether the disk is full, or a WAL write has been pending so long that this node steps down as leader. */
   get isDiskStalled(): boolean {
-    return this.parts.disk.isStalled;
+    return this.components.disk.isStalled;
   }
 
   /** The size so far of the snapshot that this node is receiving for the group, if any. */
   copiedBytesOf(group: GroupId): number | undefined {
-    return this.parts.receiver.receivedBytesOf(group);
+    return this.components.receiver.receivedBytesOf(group);
   }
 
   suspects(node: NodeId): boolean {
-    return this.parts.heartbeats.suspects.has(node);
+    return this.components.heartbeats.suspects.has(node);
   }
 
   /** Whether the node is this one, or has answered a heartbeat and is not suspected. */
   answers(node: NodeId): boolean {
-    return this.parts.liveness.answers(node);
+    return this.components.liveness.answers(node);
   }
 
   /** For how long the node has been suspected; 0 while it is not. */
   missedForMs(node: NodeId): number {
-    return this.parts.heartbeats.missedForMs(node);
+    return this.components.heartbeats.missedForMs(node);
   }
 
   start(): void {
@@ -198,34 +198,34 @@ export class HostedGroups implements Member {
       ? `this is ${nodeName(this.self)}`
       : `${nodeName(this.self)} was removed, and this server ${outside}`;
     this.#ports.logger.info(`cluster ${clusterId} ${nodeIds === undefined ? 'is formed:' : 'has'} ${size}; ${role}`);
-    this.parts.heartbeats.start(this.#ports.random);
+    this.components.heartbeats.start(this.#ports.random);
   }
 
   stop(): void {
-    for (const part of this.#hooked) part.stop?.();
+    for (const component of this.#hooked) component.stop?.();
   }
 
   /** Stops and closes the replicas, so that another instance can use the ports. */
   close(): void {
     this.stop();
     this.router.close();
-    this.parts.set.closeAll();
+    this.components.set.closeAll();
   }
 
   /** Closes the replicas and deletes the data of all groups. */
   wipe(done: () => void): void {
     this.close();
-    this.parts.set.wipe(done);
+    this.components.set.wipe(done);
   }
 
   /** Transfers leadership before a shutdown. Calls back at the end of a heartbeat round with no transfer in flight. */
   handOver(done: () => void): void {
-    this.parts.balancer.handOver(done);
+    this.components.balancer.handOver(done);
   }
 
   /** Serves the watches, logs the group events of the turn, and renews the budgets. */
   endTurn(): void {
-    const { turnListeners, readScheduler, workBudget } = this.parts;
+    const { turnListeners, readScheduler, workBudget } = this.components;
     for (const listener of turnListeners) listener.endTurn();
     readScheduler.endTurn();
     workBudget.endTurn();
@@ -233,32 +233,32 @@ export class HostedGroups implements Member {
 
   /** Calls back once everything applied so far is on disk. */
   flush(done: () => void): void {
-    this.parts.flusher.flushAll(done);
+    this.components.flusher.flushAll(done);
   }
 
   /** Adopts a newer layout, and updates addresses, peers and replicas to match. */
   adoptLayout(layout: Layout): void {
-    this.parts.layouts.adopt(layout);
+    this.components.layouts.adopt(layout);
   }
 
   /** Proposes a layout of the next epoch. A concurrent change makes the proposal fail. */
   proposeLayout(next: Layout): void {
-    this.parts.layouts.propose(next);
+    this.components.layouts.propose(next);
   }
 
   /** Proposes the address of a member, if the layout has another one. */
   noteAddress(instance: string, address: Address): void {
-    this.parts.layouts.noteAddress(instance, address);
+    this.components.layouts.noteAddress(instance, address);
   }
 
   /** Proposes that `next` replace a member that lost its data. Returns the refusal if that is unsafe. */
   replaceNode(lost: NodeId, next: Omit<NodeLayout, 'id'>): CheckInState | undefined {
-    return this.parts.layouts.replaceNode(lost, next);
+    return this.components.layouts.replaceNode(lost, next);
   }
 
   #onHeartbeatRound(replies: HeartbeatReplies): void {
     this.#options.peerCommits.save();
-    for (const part of this.#hooked) part.onHeartbeatRound?.(replies);
+    for (const component of this.#hooked) component.onHeartbeatRound?.(replies);
     // These belong to the node, and outlive the member.
     this.#options.control?.onHeartbeatRound();
     this.#options.access?.onHeartbeatRound();

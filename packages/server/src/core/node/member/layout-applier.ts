@@ -8,7 +8,7 @@ import { establish } from '../../cluster/membership/established.ts';
 import { reconcile } from '../../layout/reconcile.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import type { PeerDispatcher } from './peer-dispatch.ts';
-import type { MemberParts } from './member-parts.ts';
+import type { MemberComponents } from './member-components.ts';
 
 type ApplierPorts = Pick<HostPorts, 'logger' | 'transport'>;
 type ApplierOptions = Pick<HostOptions, 'self' | 'onLayout' | 'onDuplicate'>;
@@ -16,10 +16,10 @@ type ApplierOptions = Pick<HostOptions, 'self' | 'onLayout' | 'onDuplicate'>;
 export class LayoutApplier {
   readonly #ports: ApplierPorts;
   readonly #options: ApplierOptions;
-  readonly #host: MemberParts;
+  readonly #host: MemberComponents;
   readonly #dispatcher: PeerDispatcher;
 
-  constructor(ports: ApplierPorts, options: ApplierOptions, host: MemberParts, dispatcher: PeerDispatcher) {
+  constructor(ports: ApplierPorts, options: ApplierOptions, host: MemberComponents, dispatcher: PeerDispatcher) {
     this.#ports = ports;
     this.#options = options;
     this.#host = host;

@@ -16,7 +16,7 @@ interface MeasuredMember {
   readonly layout: Layout;
   readonly replicas: ReadonlyMap<GroupId, GroupReplica>;
   /** @internal */
-  readonly parts: {
+  readonly components: {
     readonly clocks: { offsetMsOf(peer: NodeId): number | undefined };
     readonly disk: { readonly isSlowOrHung: boolean };
     readonly features: { readonly quotas: { readonly status: QuotaStatus[] } };
@@ -99,11 +99,11 @@ export class NodeMeasures {
     for (const { id } of peers) {
       const labels = { peer: nodeName(id) };
       this.metrics.gauge('peer_suspected', labels).set(groups.suspects(id) ? 1 : 0);
-      const offsetMs = groups.parts.clocks.offsetMsOf(id);
+      const offsetMs = groups.components.clocks.offsetMsOf(id);
       if (offsetMs !== undefined) this.metrics.gauge('peer_clock_offset_seconds', labels).set(offsetMs / 1000);
     }
-    this.metrics.gauge('disk_slow').set(groups.parts.disk.isSlowOrHung ? 1 : 0);
-    this.#collectQuotas(groups.parts.features.quotas.status);
+    this.metrics.gauge('disk_slow').set(groups.components.disk.isSlowOrHung ? 1 : 0);
+    this.#collectQuotas(groups.components.features.quotas.status);
   }
 
   #collectQuotas(quotas: readonly QuotaStatus[]): void {

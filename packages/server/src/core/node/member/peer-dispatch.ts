@@ -1,5 +1,5 @@
 /**
- * Decodes peer frames and hands each message to the part that serves it.
+ * Decodes peer frames and hands each message to the component that serves it.
  *
  * State: the count of malformed frames. Invariants: no message is delivered after `stop`, not even the rest of the
  * current frame; a request with a large reply is served once per frame, however often the frame repeats it.
@@ -10,7 +10,7 @@ import type { HostOptions, HostPorts } from './host-options.ts';
 import { decodePeerFrame } from '../../messages/peer-codec.ts';
 import type { CommitCount, PeerMessage } from '../../messages/peer-protocol.ts';
 import { SNAPSHOT_WINDOW } from '../../messages/peer-protocol.ts';
-import type { MemberParts } from './member-parts.ts';
+import type { MemberComponents } from './member-components.ts';
 
 type DispatchPorts = Pick<HostPorts, 'logger' | 'logStorage'>;
 type DispatchOptions = Pick<HostOptions, 'measures' | 'peerCommits' | 'onForgotten' | 'control' | 'redis'>;
@@ -18,11 +18,11 @@ type DispatchOptions = Pick<HostOptions, 'measures' | 'peerCommits' | 'onForgott
 export class PeerDispatcher {
   readonly #ports: DispatchPorts;
   readonly #options: DispatchOptions;
-  readonly #handlers: MemberParts;
+  readonly #handlers: MemberComponents;
   #badFrames = 0;
   #stopped = false;
 
-  constructor(ports: DispatchPorts, options: DispatchOptions, handlers: MemberParts) {
+  constructor(ports: DispatchPorts, options: DispatchOptions, handlers: MemberComponents) {
     this.#ports = ports;
     this.#options = options;
     this.#handlers = handlers;

@@ -1,16 +1,16 @@
-/** Hands each event of a member's replicas to the parts that it concerns, and to the log. Stateless. */
+/** Hands each event of a member's replicas to the components that it concerns, and to the log. Stateless. */
 import type { GroupId } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
 import type { ReplicaEvent } from '../../replication/replication-protocol.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import type { LayoutApplier } from './layout-applier.ts';
 import type { PeerDispatcher } from './peer-dispatch.ts';
-import type { MemberParts } from './member-parts.ts';
+import type { MemberComponents } from './member-components.ts';
 
 type EventPorts = Pick<HostPorts, 'clock' | 'logStorage'>;
 type EventOptions = Pick<HostOptions, 'measures' | 'onElected' | 'onOtherLog' | 'onLearnt'>;
 
-interface EventHandlers extends MemberParts {
+interface EventHandlers extends MemberComponents {
   readonly dispatcher: PeerDispatcher;
   readonly layoutApplier: LayoutApplier;
 }

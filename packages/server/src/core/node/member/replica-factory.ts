@@ -17,9 +17,9 @@ import type { EntryHeader } from '../../state/batch.ts';
 import { uncreditedWarning } from '../uncredited-warning.ts';
 import type { HostOptions, HostPorts } from './host-options.ts';
 import type { ReplicaEvents } from './replica-events.ts';
-import type { MemberParts } from './member-parts.ts';
+import type { MemberComponents } from './member-components.ts';
 
-interface FactoryHost extends MemberParts {
+interface FactoryHost extends MemberComponents {
   readonly events: ReplicaEvents;
 }
 

@@ -8,14 +8,14 @@ import type { Counter, NodeId } from '@kvorum/common';
 import { METADATA_PROTOCOL } from '@kvorum/common';
 import { answersByGroup } from '../../cluster/peers/heartbeats.ts';
 import type { HeartbeatReplies } from '../../cluster/peers/liveness.ts';
-import type { MemberParts } from './member-parts.ts';
+import type { MemberComponents } from './member-components.ts';
 
 export class RoundDelivery {
-  readonly #host: MemberParts;
+  readonly #host: MemberComponents;
   readonly #leaderlessSeconds: Counter;
   #lastRoundMs: number;
 
-  constructor(host: MemberParts, leaderlessSeconds: Counter) {
+  constructor(host: MemberComponents, leaderlessSeconds: Counter) {
     this.#host = host;
     this.#leaderlessSeconds = leaderlessSeconds;
     this.#lastRoundMs = host.clock.monotonicMs();

@@ -15,7 +15,7 @@ import type { Tables } from '../tables.ts';
 import { locksOfSteps } from './conflicts.ts';
 import { passesIndexCheck } from './index-commands.ts';
 import { firstKeysOf, hasKeys } from './key-commands.ts';
-import { hasLostPart } from './lease-commands.ts';
+import { hasLostSublease } from './lease-commands.ts';
 import type { Work } from './transaction.ts';
 import { isBlind } from './transaction.ts';
 
@@ -94,7 +94,7 @@ export const onRange: Footprint<DeleteRangeCommand> = {
 export const onLease: Footprint<Extract<LeaseCommand, { lease: number }>> = {
   locks: ({ leases }, command) => {
     if (command.type === 'lease-grant') return undefined;
-    const endsLease = command.type !== 'lease-link' || hasLostPart(leases.get(command.lease), command.part);
+    const endsLease = command.type !== 'lease-link' || hasLostSublease(leases.get(command.lease), command.part);
     return endsLease ? exclusive(leaseLock(command.lease)) : undefined;
   },
   probe: ({ leases, indexes }, { type, lease }, probe) => {

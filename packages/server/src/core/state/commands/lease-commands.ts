@@ -2,7 +2,7 @@
  * The commands on leases, which leases.ts in @kvorum/common describes. Stateless. Invariant: no command moves a
  * deadline closer.
  */
-import type { CommandResult, GroupId, LeaseCommand, LeasePart, LeaseStatus, Version } from '@kvorum/common';
+import type { CommandResult, GroupId, LeaseCommand, Sublease, LeaseStatus, Version } from '@kvorum/common';
 import {
   bytesToMapKey,
   homeOfLease,
@@ -10,7 +10,7 @@ import {
   LEASES_PER_COMMAND_MAX,
   LEASES_PER_GROUP_MAX,
 } from '@kvorum/common';
-import { hasRule, LEASE_PARTS_PER_REPLY_MAX, NARROW } from '@kvorum/common/internal';
+import { hasRule, SUBLEASES_PER_REPLY_MAX, NARROW } from '@kvorum/common/internal';
 import type { Overdue } from '../overdue.ts';
 import type { ApplyContext, Execution } from '../state-machine.ts';
 import { failed } from '../state-machine.ts';
@@ -26,7 +26,7 @@ const LEASE_WORK_BYTES = 128;
 /** The most leases that one page of a list visits. Before cluster version 8, no group has more. */
 const VISITED_PER_PAGE_MAX = LEASES_PER_GROUP_MAX;
 
-/** Delays a part whose id a remnant still has. */
+/** Delays a sublease whose id a remnant still has. */
 export const STILL_ENDING: Execution = {
   type: 'not-executed',
   code: 'busy',
@@ -48,7 +48,7 @@ export function grant(
 }
 
 /**
- * The part as a grant would leave it, with at least `remainingMs` to live; or the reason for a refusal. Changes
+ * The sublease as a grant would leave it, with at least `remainingMs` to live; or the reason for a refusal. Changes
  * nothing.
  */
 export function granted(
@@ -61,7 +61,7 @@ export function granted(
   const lease = leases.ownedBy(principal, id);
   if (lease === 'forbidden') return lease;
   if (lease !== 'lease-expired') return extended(lease, leaseMs + Math.min(remainingMs, lease.ttlMs));
-  if (!leases.hasRoomForPart(header)) return 'limit-exceeded';
+  if (!leases.hasRoomForSublease(header)) return 'limit-exceeded';
   return {
     id,
     principal,
@@ -87,14 +87,14 @@ export function link(
 ): CommandResult {
   let lease = leases.ownedBy(context.principal, id);
   if (typeof lease === 'string') return failed(lease);
-  if (hasLostPart(lease, part)) {
+  if (hasLostSublease(lease, part)) {
     // A lease must not outlive any of its keys.
     leases.end(lease, revision, 'expired', context);
     return failed('lease-expired');
   }
   if (part !== undefined && !lease.links.some(({ group }) => group === part.group)) {
-    const leasePartsMax = hasRule(context.header, 'wideLeases') ? LEASE_PARTS_MAX : NARROW.leasePartsMax;
-    if (lease.links.length >= leasePartsMax || !leases.hasRoomFor(LINK_BYTES, context.header))
+    const subleasesMax = hasRule(context.header, 'wideLeases') ? LEASE_PARTS_MAX : NARROW.subleasesMax;
+    if (lease.links.length >= subleasesMax || !leases.hasRoomFor(LINK_BYTES, context.header))
       return failed('limit-exceeded');
     lease = { ...lease, links: [...lease.links, part] };
     leases.set(lease);
@@ -102,8 +102,8 @@ export function link(
   return { type: 'lease', ...statusOf(leases, lease, context) };
 }
 
-/** Whether the lease lists an earlier part in the group of `part`. That one has expired with its keys. */
-export function hasLostPart(lease: Lease | undefined, part: LeasePart | undefined): boolean {
+/** Whether the lease lists an earlier sublease in the group of `part`. That one has expired with its keys. */
+export function hasLostSublease(lease: Lease | undefined, part: Sublease | undefined): boolean {
   return lease?.links.some(({ group, grantedAt }) => group === part?.group && grantedAt !== part.grantedAt) === true;
 }
 
@@ -115,7 +115,7 @@ export function renew(
 ): CommandResult {
   context.workBytes += LEASE_WORK_BYTES * command.leases.length;
   const parts = command.leases.reduce((sum, id) => sum + (leases.get(id)?.links.length ?? 0), 0);
-  if (parts > LEASE_PARTS_PER_REPLY_MAX) return failed('limit-exceeded');
+  if (parts > SUBLEASES_PER_REPLY_MAX) return failed('limit-exceeded');
   const renewed = command.leases.map((id) => {
     const lease = leases.ownedBy(context.principal, id);
     if (typeof lease === 'string' || overdue?.hasLease(id) === true) return undefined;
@@ -182,7 +182,7 @@ function firstPage(
     if (visited > VISITED_PER_PAGE_MAX) return { page, next: lease.id - 1 };
     if (!isListed(lease)) continue;
     parts += lease.links.length;
-    if (page.length === LEASES_PER_COMMAND_MAX || parts > LEASE_PARTS_PER_REPLY_MAX)
+    if (page.length === LEASES_PER_COMMAND_MAX || parts > SUBLEASES_PER_REPLY_MAX)
       return { page, next: page.at(-1)?.id };
     page.push(lease);
   }

@@ -11,7 +11,7 @@ export function lifetimeOf(
 ): KeyLifetime | undefined {
   if (found === undefined) return undefined;
   const { version, deadlineMs, lease } = found;
-  const part = lease === undefined ? undefined : leases.get(lease);
-  const leftMs = deadlineMs === undefined ? part && part.deadlineMs - leaseMs : deadlineMs - logMs;
+  const sublease = lease === undefined ? undefined : leases.get(lease);
+  const leftMs = deadlineMs === undefined ? sublease && sublease.deadlineMs - leaseMs : deadlineMs - logMs;
   return { version, expiresInMs: leftMs && Math.max(0, leftMs), lease };
 }

@@ -8,7 +8,7 @@
  * 4. A claim follows the name of its lock, so a queue moves whole and keeps its fencing tokens.
  * 5. A copy keeps the deadline and `grantedAt`, so it ends no sooner, and matches its entry in the home's list.
  */
-import type { GroupId, LeasePart } from '@kvorum/common';
+import type { GroupId, Sublease } from '@kvorum/common';
 import { homeOfLease, mapKeyToBytes } from '@kvorum/common';
 import { heirsOf } from '@kvorum/common/internal';
 import type { StateRecord } from '../../storage/storage-ports.ts';
@@ -71,6 +71,6 @@ function withoutClaim(lease: Lease): Lease {
 }
 
 /** The parts that a listed part becomes at the cut of its own group. */
-function copiesOf({ group, grantedAt }: LeasePart, { counts }: Division): LeasePart[] {
+function copiesOf({ group, grantedAt }: Sublease, { counts }: Division): Sublease[] {
   return heirsOf(counts, { group, splits: counts.length - 2 }).map((heir) => ({ group: heir, grantedAt }));
 }

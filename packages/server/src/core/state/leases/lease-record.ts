@@ -1,19 +1,19 @@
 /**
- * The part of a lease that one group holds, and its stored record.
+ * A sublease, which is what one group knows of a lease, and its stored record.
  *
  * Stored form (side record 2, from cluster version 2): the name is the lease's id. The body has the id, the principal,
- * the TTL, the creating revision, the deadline in lease time, the linked parts (group and revision), and any claim.
+ * the TTL, the creating revision, the deadline in lease time, the linked subleases (group and revision), and any claim.
  *
  * A claim has the lock's name, the fencing token, the number of permits and the value. Lock queues are rebuilt from the
  * claims. The byte before a claim is 1. It is 2 (cluster version 3) if the claim ends with a label and, while it holds
  * the lock, the log time at which it got the lock.
  *
- * If a namespace granted the lease (cluster version 8), the byte 3 and the namespace's prefix follow the linked parts.
- * If cuts have linked parts (cluster version 8), the byte 4 and their number come next. The byte 5 then marks a part
- * from before a cut. The byte 6 marks a remnant (cluster version 8), and a `bool` tells whether it was revoked. If so,
- * the revoker follows as `text`.
+ * If a namespace granted the lease (cluster version 8), the byte 3 and the namespace's prefix follow the linked
+ * subleases. If cuts have linked subleases (cluster version 8), the byte 4 and their number come next. The byte 5 then
+ * marks a sublease from before a cut. The byte 6 marks a remnant (cluster version 8), and a `bool` tells whether it was
+ * revoked. If so, the revoker follows as `text`.
  */
-import type { LeasePart, Reader, Version } from '@kvorum/common';
+import type { Sublease, Reader, Version } from '@kvorum/common';
 import {
   bytesToMapKey,
   LEASE_PARTS_MAX,
@@ -50,23 +50,25 @@ export interface Lease {
   readonly id: number;
   readonly principal: number;
   readonly ttlMs: number;
-  /** The revision that created this part. */
+  /** The revision that created this sublease. */
   readonly grantedAt: Version;
   /** The deadline, in lease time. */
   readonly deadlineMs: number;
-  /** The parts in other groups, which only the home part lists. */
-  readonly links: readonly LeasePart[];
+  /** The subleases in other groups, which only the home sublease lists. */
+  readonly links: readonly Sublease[];
   /** The number of links that cuts have added. They count against no limit, so a split takes no room from keys. */
   readonly linksOfCuts: number | undefined;
-  /** Whether the part is from before a cut. It then counts against no limit, so a split takes no room from leases. */
+  /**
+   * Whether the sublease is from before a cut. It then counts against no limit, so a split takes no room from leases.
+   */
   readonly isInherited: true | undefined;
-  /** Set if the part has ended with this event, and only holds the keys that await their removal. */
+  /** Set if the sublease has ended with this event, and only holds the keys that await their removal. */
   readonly remnantOf: EndEvent | undefined;
   /** The author of the revocation that left this remnant. */
   readonly revoker: string | undefined;
   /**
    * The prefix of the namespace that granted the lease, or the name of its lock if a split has moved the claim to
-   * another group. It is a map key. Only the home part has it.
+   * another group. It is a map key. Only the home sublease has it.
    */
   readonly namespace: string | undefined;
   readonly claim: Claim | undefined;
@@ -141,7 +143,7 @@ export const leaseRecords: RecordKind<Lease> = {
   },
 };
 
-function readLink(reader: Reader): LeasePart {
+function readLink(reader: Reader): Sublease {
   return { group: reader.uint(PARTITIONS_MAX), grantedAt: reader.uint() };
 }
 

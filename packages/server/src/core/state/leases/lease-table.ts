@@ -1,11 +1,12 @@
 /**
- * The lease parts of a group, all in memory and each stored as one record, and the rules that tie them to their
+ * The subleases of a group, all in memory and each stored as one record, and the rules that tie them to their
  * principals, keys and locks. The commands are in lease-commands.ts and lock-commands.ts.
  *
- * State: the parts by id, their deadlines, and the lock queues of their claims. Invariants: each part has one deadline
- * in the queue, unless its expiry waits for an intent; each claim is in the queue of its lock; every leased key has its
- * part here; a part, its keys and its claim end at one revision, and the next claim gets the lock at that revision.
- * The keys of a large part count as absent from that revision on, and are removed in batches (see `end`).
+ * State: the subleases by id, their deadlines, and the lock queues of their claims. Invariants: each sublease has one
+ * deadline in the queue, unless its expiry waits for an intent; each claim is in the queue of its lock; every leased
+ * key has its sublease here; a sublease, its keys and its claim end at one revision, and the next claim gets the lock
+ * at that revision. The keys of a large sublease count as absent from that revision on, and are removed in batches (see
+ * `end`).
  */
 import type { Counter, LogFields, Metrics, Version } from '@kvorum/common';
 import {
@@ -41,19 +42,19 @@ import { SortedSet } from './sorted-set.ts';
 
 /** The approximate memory of a link. */
 export const LINK_BYTES = 64;
-/** The approximate memory of a part, without its links, keys and claim. */
-const PART_BYTES = 512;
+/** The approximate memory of a sublease, without its links, keys and claim. */
+const SUBLEASE_BYTES = 512;
 /**
  * The number of copies of a removed key's name. The name of a removed key is copied into its two tombstones, the
  * history and the change ring, and as often again by the flush.
  */
 const NAME_COPIES = 8;
 /**
- * The most keys that the end of a part removes at once. More would delay heartbeats, and watches and the history take
- * a revision whole. Before cluster version 8, no part has more.
+ * The most keys that the end of a sublease removes at once. More would delay heartbeats, and watches and the history
+ * take a revision whole. Before cluster version 8, no sublease has more.
  */
 const ENDED_KEYS_MAX = LEASE_KEYS_MAX;
-/** Marks a dropped part; see `endAll`. No grant has this TTL. */
+/** Marks a dropped sublease; see `endAll`. No grant has this TTL. */
 const DROPPED_TTL_MS = 0;
 const ENDED = { deadlineMs: 0, links: [], linksOfCuts: undefined, claim: undefined } as const;
 const DROPPED = { ...ENDED, ttlMs: DROPPED_TTL_MS } as const;
@@ -66,17 +67,17 @@ export class LeaseTable implements Table {
   readonly #expirations: Counter;
   readonly #byId = new Map<number, Lease>();
   readonly #ids = new SortedSet<number>();
-  /** The ids of each token's parts. */
+  /** The ids of each token's subleases. */
   readonly #byPrincipal = new Map<number, Set<number>>();
   readonly #deadlines = new DeadlineQueue<number>();
   readonly #locks: LockTable;
-  /** The number of parts from before a cut. */
+  /** The number of subleases from before a cut. */
   #inherited = 0;
-  /** The number of links of all parts. */
+  /** The number of links of all subleases. */
   #links = 0;
   /** The number of those that cuts have added. */
   #linksOfCuts = 0;
-  /** The approximate memory of the claims and namespaces of all parts. */
+  /** The approximate memory of the claims and namespaces of all subleases. */
   #detailBytes = 0;
 
   constructor(place: GroupStorage, keys: Keyspace, metrics: Metrics, intents: IntentTable, invariants: Invariants) {
@@ -99,7 +100,7 @@ export class LeaseTable implements Table {
     return this.#byId.size;
   }
 
-  /** Whether the token has fewer parts and leased keys than this. */
+  /** Whether the token has fewer subleases and leased keys than this. */
   hasFewerThan(count: number, principal: number): boolean {
     let held = 0;
     for (const id of this.#byPrincipal.get(principal) ?? []) {
@@ -109,9 +110,9 @@ export class LeaseTable implements Table {
     return true;
   }
 
-  /** The approximate memory of the parts, with their claims and the names of their keys. */
+  /** The approximate memory of the subleases, with their claims and the names of their keys. */
   get bytes(): number {
-    return PART_BYTES * this.size + LINK_BYTES * this.#links + this.#detailBytes + this.#keys.leased.bytes;
+    return SUBLEASE_BYTES * this.size + LINK_BYTES * this.#links + this.#detailBytes + this.#keys.leased.bytes;
   }
 
   get locks(): Omit<LockTable, 'append' | 'remove' | 'clear'> {
@@ -122,7 +123,7 @@ export class LeaseTable implements Table {
     return this.#records.unflushedBytes;
   }
 
-  /** All parts, in an order on which replicas need not agree. */
+  /** All subleases, in an order on which replicas need not agree. */
   get all(): Iterable<Lease> {
     return this.#byId.values();
   }
@@ -132,7 +133,7 @@ export class LeaseTable implements Table {
     return false;
   }
 
-  /** Yields the parts with a higher id, in order. */
+  /** Yields the subleases with a higher id, in order. */
   *after(id: number): Iterable<Lease> {
     for (const next of this.#ids.from(id + 1)) yield this.get(next) as Lease;
   }
@@ -141,7 +142,7 @@ export class LeaseTable implements Table {
     return this.#byId.get(id);
   }
 
-  /** The part, or the reason why the principal cannot use it. */
+  /** The sublease, or the reason why the principal cannot use it. */
   ownedBy(principal: number, id: number): Lease | 'lease-expired' | 'forbidden' {
     const lease = this.get(id);
     if (lease === undefined || lease.remnantOf !== undefined) return 'lease-expired';
@@ -172,7 +173,7 @@ export class LeaseTable implements Table {
     return stateIn(this.#locks.queueOf(bytesToMapKey(name)), token) === 'held';
   }
 
-  hasRoomForPart(header: EntryHeader | undefined): boolean {
+  hasRoomForSublease(header: EntryHeader | undefined): boolean {
     return this.size - this.#inherited < shareIn(header, LEASES_PER_GROUP_MAX);
   }
 
@@ -210,7 +211,7 @@ export class LeaseTable implements Table {
     return [...addedKeys].every(fits) && ((keepsExcess && bytes <= 0) || this.hasRoomFor(bytes, header));
   }
 
-  /** Adds or replaces a part. A part may gain a claim, which then never changes. */
+  /** Adds or replaces a sublease. A sublease may gain a claim, which then never changes. */
   set(lease: Lease): void {
     const before = this.#byId.get(lease.id);
     if (lease === before) return;
@@ -230,9 +231,9 @@ export class LeaseTable implements Table {
   }
 
   /**
-   * Ends the part, and reports `event` for each key that it removes. Those count as work of the entry. If the part has
-   * too many keys, a _remnant_ keeps the others. It is overdue, so they count as absent until expiry removes them.
-   * Returns the number of removed keys.
+   * Ends the sublease, and reports `event` for each key that it removes. Those count as work of the entry. If the
+   * sublease has too many keys, a _remnant_ keeps the others. It is overdue, so they count as absent until expiry
+   * removes them. Returns the number of removed keys.
    */
   end(lease: Lease, revision: Version, event: EndEvent, context: ApplyContext): number {
     const isLocked = this.#intents.size > 0 && this.#intents.isLocked(leaseLock(lease.id));
@@ -259,8 +260,8 @@ export class LeaseTable implements Table {
 
   /**
    * Ends all leases without reporting changes: no waiter may be told that it holds a lock while the queue is being
-   * emptied. Their keys may be too many for one entry. The remaining parts are _dropped_: they become overdue, and so
-   * count as absent until expiry removes them.
+   * emptied. Their keys may be too many for one entry. The remaining subleases are _dropped_: they become overdue, and
+   * so count as absent until expiry removes them.
    */
   endAll(revision: Version): void {
     let keysLeft = this.#keys.canDropLater ? EXPIRED_KEYS_MAX : Infinity;
@@ -420,7 +421,7 @@ export class LeaseTable implements Table {
     this.#detailBytes += detailBytesOf(lease) - (before === undefined ? 0 : detailBytesOf(before));
   }
 
-  /** Empties the indexes, which is much faster than removing each part from them. */
+  /** Empties the indexes, which is much faster than removing each sublease from them. */
   #clear(): void {
     for (const index of [this.#byId, this.#ids, this.#byPrincipal, this.#deadlines, this.#locks]) index.clear();
     this.#inherited = 0;
@@ -429,7 +430,7 @@ export class LeaseTable implements Table {
     this.#detailBytes = 0;
   }
 
-  /** Returns the claim that holds a lock in place of this part's claim, if any. */
+  /** Returns the claim that holds a lock in place of this sublease's claim, if any. */
   #remove(lease: Lease): Claim | undefined {
     const { id, links, claim, principal } = lease;
     this.#records.remove(numberToName(id));
@@ -452,5 +453,5 @@ function isBounded({ header }: ApplyContext): boolean {
 }
 
 function detailBytesOf({ claim, namespace = '' }: Lease): number {
-  return namespace.length + (claim === undefined ? 0 : PART_BYTES + claim.name.length + claim.value.length);
+  return namespace.length + (claim === undefined ? 0 : SUBLEASE_BYTES + claim.name.length + claim.value.length);
 }

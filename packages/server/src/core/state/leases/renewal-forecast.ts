@@ -9,7 +9,7 @@
  */
 import type { Command, CommandResult, LeaseId, Query } from '@kvorum/common';
 import { CommandCursor, isBasicType, unwrapped } from '@kvorum/common';
-import { LEASE_PARTS_PER_REPLY_MAX } from '@kvorum/common/internal';
+import { SUBLEASES_PER_REPLY_MAX } from '@kvorum/common/internal';
 import type { Batch, LoggedCommand } from '../batch.ts';
 import type { Lease } from './lease-record.ts';
 import type { LeaseTable } from './lease-table.ts';
@@ -28,7 +28,7 @@ export class RenewalForecast {
   /** The deadlines that the foreseen renewals have set. */
   readonly #deadlines = new Map<LeaseId, number>();
   readonly #maybeGranted = new Set<LeaseId>();
-  /** The leases that may have ended or gained a part. */
+  /** The leases that may have ended or gained a sublease. */
   readonly #maybeChanged = new Set<LeaseId>();
   #mayAllHaveEnded = false;
 
@@ -56,7 +56,7 @@ export class RenewalForecast {
     const ids = leasesRenewedBy(request);
     if (!ids.every((id) => this.#isCertain(id))) return undefined;
     const found = ids.map((id) => this.#leases.get(id));
-    if (found.reduce((sum, lease) => sum + (lease?.links.length ?? 0), 0) > LEASE_PARTS_PER_REPLY_MAX) return undefined;
+    if (found.reduce((sum, lease) => sum + (lease?.links.length ?? 0), 0) > SUBLEASES_PER_REPLY_MAX) return undefined;
     const leases = found.map((lease) => {
       if (lease?.principal !== (request.principal ?? 0)) return undefined;
       this.#deadlines.set(lease.id, this.#leaseMs + lease.ttlMs);

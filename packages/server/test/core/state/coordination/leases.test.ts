@@ -111,7 +111,7 @@ describe('a lease', () => {
     const rig = rigWith(
       grant(1),
       putAll(names(1000), leased(1)),
-      ...numbers(2, NARROW.leasePartsMax).map((group) => link(1, group)),
+      ...numbers(2, NARROW.subleasesMax).map((group) => link(1, group)),
     );
     expect(rig.runAll([putWith('more', leased(1)), link(1, 1000)])).toEqual([
       failed('limit-exceeded'),
@@ -125,7 +125,7 @@ describe('a lease', () => {
   });
 
   it('with many parts cannot make renewals hold up an entry, or a session outgrow a snapshot', () => {
-    const parts = numbers(1000 - NARROW.leasePartsMax, NARROW.leasePartsMax).map((group) => link(1, group, 2 ** 52));
+    const parts = numbers(1000 - NARROW.subleasesMax, NARROW.subleasesMax).map((group) => link(1, group, 2 ** 52));
     const rig = rigWith(grant(1), ...parts);
     const renewal = renew(...new Array<number>(LEASES_PER_COMMAND_MAX).fill(1));
     const results = rig.runAll(numbers(0, 20).map(() => renewal));

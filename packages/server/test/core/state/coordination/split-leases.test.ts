@@ -1,5 +1,5 @@
 /** What the cuts of a split do to leases and locks, against a model that knows no groups. */
-import type { Command, GroupId, LeaseId, LeasePart, LeaseStatus, RenewedLease } from '@kvorum/common';
+import type { Command, GroupId, LeaseId, Sublease, LeaseStatus, RenewedLease } from '@kvorum/common';
 import { groupOfHash, homeOfLease, keyHash, LEASED_BYTES_PER_GROUP_MAX, NO_KEY, withIdempotency } from '@kvorum/common';
 import type { Counts } from '@kvorum/common/internal';
 import { Noise } from '@kvorum/testing';
@@ -83,7 +83,7 @@ class Groups {
 
   revoke(lease: LeaseId): void {
     const command = { type: 'lease-revoke', key: NO_KEY, lease } as const;
-    const { parts } = this.at(homeOfLease(lease)).run(command) as { parts: readonly LeasePart[] };
+    const { parts } = this.at(homeOfLease(lease)).run(command) as { parts: readonly Sublease[] };
     for (const { group } of parts) this.at(group).run(command);
   }
 

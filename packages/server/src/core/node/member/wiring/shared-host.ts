@@ -1,12 +1,12 @@
-/** The callbacks and values that most parts after layer 1 need in their host interface. */
+/** The callbacks and values that most components after layer 1 need in their host interface. */
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import type { PeerMessage } from '../../../messages/peer-protocol.ts';
-import type { MembershipParts } from './wire-membership.ts';
+import type { MembershipComponents } from './wire-membership.ts';
 import type { Wiring } from './wiring.ts';
 
 export type SharedHost = ReturnType<typeof sharedHostOf>;
 
-export function sharedHostOf({ ports, options, loop, upcalls }: Wiring, membership: MembershipParts) {
+export function sharedHostOf({ ports, options, loop, upcalls }: Wiring, membership: MembershipComponents) {
   const { set, layouts, heartbeats, liveness, diskSpeed } = membership;
   const { replicas } = set;
   const servesWell = (node: NodeId): boolean => {

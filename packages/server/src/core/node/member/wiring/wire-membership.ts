@@ -1,4 +1,4 @@
-/** Layer 1 of a member's parts: its layout, its set of replicas, and what it knows of its peers. */
+/** Layer 1 of a member's components: its layout, its set of replicas, and what it knows of its peers. */
 import type { Layout, NodeId } from '@kvorum/common';
 import { LayoutManager } from '../../../cluster/membership/layout-manager.ts';
 import { LearnerGroups } from '../../../cluster/membership/learner-groups.ts';
@@ -13,7 +13,7 @@ import type { PeerMessage } from '../../../messages/peer-protocol.ts';
 import { ReplicaSet } from '../../../hosting/replica-set.ts';
 import type { Wiring } from './wiring.ts';
 
-export type MembershipParts = ReturnType<typeof wireMembership>;
+export type MembershipComponents = ReturnType<typeof wireMembership>;
 
 export function wireMembership({ ports, options, loop, upcalls }: Wiring) {
   const { clock, logger } = ports;

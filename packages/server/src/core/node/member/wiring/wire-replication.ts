@@ -1,4 +1,4 @@
-/** Layer 2 of a member's parts: those that copy, flush and pace its replicas, and those that judge its fitness. */
+/** Layer 2 of a member's components: those that copy, flush and pace its replicas, and those that judge its fitness. */
 import type { GroupId } from '@kvorum/common';
 import { ApplyHold } from '../../../cluster/membership/apply-hold.ts';
 import { RebuildGuard } from '../../../cluster/membership/rebuild-guard.ts';
@@ -16,19 +16,19 @@ import { DiskFitness } from '../disk-fitness.ts';
 import { DiskStallLog } from '../disk-stall-log.ts';
 import { NodeFitness } from '../node-fitness.ts';
 import type { SharedHost } from './shared-host.ts';
-import type { MembershipParts } from './wire-membership.ts';
+import type { MembershipComponents } from './wire-membership.ts';
 import type { Wiring } from './wiring.ts';
 
 /** Each incarnation numbers its snapshot transfers and its disk shortages within its own range of this size. */
 const TRANSFERS_PER_INCARNATION = 2 ** 20;
 
-/** The parts of layers 1 and 2. */
-export type ReplicationParts = MembershipParts & ReturnType<typeof wireReplication>;
+/** The components of layers 1 and 2. */
+export type ReplicationComponents = MembershipComponents & ReturnType<typeof wireReplication>;
 
 export function wireReplication(
   { ports, options, loop, upcalls }: Wiring,
   shared: SharedHost,
-  earlier: MembershipParts,
+  earlier: MembershipComponents,
 ) {
   const { learning, heartbeats, liveness, diskSpeed } = earlier;
   const { self, clock, settings, replicas, layout } = shared;

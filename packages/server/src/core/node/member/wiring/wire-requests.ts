@@ -1,14 +1,14 @@
-/** Layer 3 of a member's parts: its features, and the router in front of them. */
+/** Layer 3 of a member's components: its features, and the router in front of them. */
 import { Features } from '../../../features/features.ts';
 import { isLayoutChange } from '../../../layout/replicated-layout.ts';
 import { PeerReadBudgets } from '../../../requests/peer-read-budgets.ts';
 import { Router } from '../../../requests/router.ts';
 import { DelayNotice } from '../delay-notice.ts';
 import type { SharedHost } from './shared-host.ts';
-import type { ReplicationParts } from './wire-replication.ts';
+import type { ReplicationComponents } from './wire-replication.ts';
 import type { Wiring } from './wiring.ts';
 
-export function wireRequests({ ports, options }: Wiring, shared: SharedHost, earlier: ReplicationParts) {
+export function wireRequests({ ports, options }: Wiring, shared: SharedHost, earlier: ReplicationComponents) {
   const { set, heartbeats, liveness, complaints, sender, receiver, disk } = earlier;
   const { self, replicas, settings } = shared;
   const { measures } = options;

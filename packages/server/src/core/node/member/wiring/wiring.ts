@@ -1,4 +1,4 @@
-/** What every layer of a member's parts is created from. */
+/** What every layer of a member's components is created from. */
 import type { GroupId, GroupLayout, GroupRequest, Layout } from '@kvorum/common';
 import type { HeartbeatReplies } from '../../../cluster/peers/liveness.ts';
 import type { GroupReplica, Waiter } from '../../../replication/group-replica.ts';
@@ -13,7 +13,7 @@ export interface Wiring {
   readonly upcalls: Upcalls;
 }
 
-/** The calls from a part to one that is created later. No constructor may make them. */
+/** The calls from a component to one that is created later. No constructor may make them. */
 export interface Upcalls {
   readonly onHeartbeatRound: (replies: HeartbeatReplies) => void;
   readonly sendToLeader: (request: GroupRequest, waiter: Waiter) => void;

@@ -1,10 +1,10 @@
-/** The parts that the roles of a Raft replica share. */
+/** The components that the roles of a Raft replica share. */
 import type { Outbox } from '../../outbox.ts';
-import type { TermParts } from '../term-log/parts.ts';
+import type { TermComponents } from '../term-log/components.ts';
 import type { RaftState } from './raft-state.ts';
 import type { RaftTypes } from './types.ts';
 
-export interface RaftParts extends TermParts {
+export interface RaftComponents extends TermComponents {
   readonly state: RaftState;
   readonly outbox: Outbox<RaftTypes>;
 }

@@ -1,8 +1,8 @@
 /**
- * Creates the parts that a member's replicas share, layer by layer. A part gets the earlier parts that it needs, and
- * reaches a later one only through `Upcalls`.
+ * Creates the components that a member's replicas share, layer by layer. A component gets the earlier components that
+ * it needs, and reaches a later one only through `Upcalls`.
  *
- * To add a part, create it in its layer's file in `wiring`. If it has a hook, list it in hosted-groups.ts.
+ * To add a component, create it in its layer's file in `wiring`. If it has a hook, list it in hosted-groups.ts.
  */
 import { LeaderBalancer } from '../../cluster/membership/leader-balancer.ts';
 import { GroupEventLog } from './group-event-log.ts';
@@ -12,19 +12,19 @@ import { wireReplication } from './wiring/wire-replication.ts';
 import { wireRequests } from './wiring/wire-requests.ts';
 import type { Wiring } from './wiring/wiring.ts';
 
-export type MemberParts = Readonly<ReturnType<typeof wireParts>>;
+export type MemberComponents = Readonly<ReturnType<typeof wireComponents>>;
 
-export function wireParts(wiring: Wiring) {
+export function wireComponents(wiring: Wiring) {
   const membership = wireMembership(wiring);
   const shared = sharedHostOf(wiring, membership);
   const replication = { ...membership, ...wireReplication(wiring, shared, membership) };
-  const parts = { ...shared, ...replication, ...wireRequests(wiring, shared, replication) };
-  const { clock, settings, heartbeats, disk, diskSpeed, features } = parts;
+  const components = { ...shared, ...replication, ...wireRequests(wiring, shared, replication) };
+  const { clock, settings, heartbeats, disk, diskSpeed, features } = components;
   const balancer = new LeaderBalancer(clock, settings.timings, {
-    ...parts,
+    ...components,
     healthOf: (peer) => heartbeats.healthOf(peer),
     shouldHandOver: (replica) => disk.shouldHandOver || diskSpeed.isSlow || features.disk.shouldHandOver(replica),
   });
-  const eventLog = new GroupEventLog(wiring.ports.logger, parts);
-  return { ...parts, balancer, eventLog };
+  const eventLog = new GroupEventLog(wiring.ports.logger, components);
+  return { ...components, balancer, eventLog };
 }

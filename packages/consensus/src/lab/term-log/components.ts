@@ -11,7 +11,7 @@ type TermOutbox = Pick<
   'send' | 'sendAfterPersist' | 'emit' | 'readOutcome'
 >;
 
-export interface TermParts {
+export interface TermComponents {
   readonly self: NodeId;
   readonly state: TermState<TermHardState>;
   readonly outbox: TermOutbox;
