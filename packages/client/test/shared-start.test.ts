@@ -2,7 +2,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { KvorumError } from '@kvorum/common';
 import { attach } from '../src/embedded/attach.ts';
-import { Hold } from '../src/embedded/hold.ts';
+import { Reference } from '../src/embedded/reference.ts';
 import { ServerLaunch } from '../src/embedded/server-launch.ts';
 
 const CLIENTS = 30;
@@ -12,8 +12,8 @@ afterEach(() => vi.restoreAllMocks());
 /** Replaces the server with one that serves from its claim on, or that fails. Returns the spy on its starts. */
 function mockServers(failure?: KvorumError) {
   const serving = new Set<string>();
-  vi.spyOn(Hold, 'take').mockImplementation(async (path) =>
-    serving.has(path) ? Object.create(Hold.prototype) : undefined,
+  vi.spyOn(Reference, 'take').mockImplementation(async (path) =>
+    serving.has(path) ? Object.create(Reference.prototype) : undefined,
   );
   return vi.spyOn(ServerLaunch, 'start').mockImplementation(async ({ path }) => {
     const hasClaimed = async () => failure === undefined && serving.add(path).has(path);
@@ -25,9 +25,9 @@ const attachMany = (path: string) => Array.from({ length: CLIENTS }, () => attac
 
 test('one server starts for each directory, and each client gets its own hold', async () => {
   const start = mockServers();
-  const holds = await Promise.all([...attachMany('/first'), ...attachMany('/second')]);
+  const references = await Promise.all([...attachMany('/first'), ...attachMany('/second')]);
   expect(start.mock.calls.map(([{ path }]) => path)).toEqual(['/first', '/second']);
-  expect(new Set(holds).size).toBe(2 * CLIENTS);
+  expect(new Set(references).size).toBe(2 * CLIENTS);
 });
 
 test.each(['reported', 'thrown'])('a %s failure reaches every client, and a later client tries again', async (how) => {

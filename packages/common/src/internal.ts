@@ -298,7 +298,7 @@ export type {
   Ending,
   Grant,
   Proof,
-  HoldOptions,
+  ReferenceOptions,
   RedisLogin,
   Report,
   Request,
@@ -306,7 +306,7 @@ export type {
 export {
   ACCESS_FILE,
   directoryIdOf,
-  FIRST_HOLD_DESCRIPTOR,
+  FIRST_REFERENCE_DESCRIPTOR,
   LOOPBACK,
   networkId,
   provenText,

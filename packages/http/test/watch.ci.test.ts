@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import type { ReceivedEvent } from '@kvorum/test-support/event-reader';
 import { EventReader } from '@kvorum/test-support/event-reader';
-import { HeldChanges } from '../../client/src/core/watch/held-changes.ts';
+import { DelayedChanges } from '../../client/src/core/watch/delayed-changes.ts';
 import { formatEvent } from '../src/event-streams.ts';
 import { idOf } from '../src/routes/watch.ts';
 import type { TestApi, TestApiOptions } from './support/test-api.ts';
@@ -63,8 +63,8 @@ it("counts a large transaction in the stream's account until it is delivered", a
   const value = new Uint8Array(200_000);
   // The number of values that are counted after each arrival.
   const counts = new Set<number>();
-  const pass = Reflect.get(HeldChanges.prototype, 'pass');
-  const spy = vi.spyOn(HeldChanges.prototype, 'pass').mockImplementation(function (...args) {
+  const pass = Reflect.get(DelayedChanges.prototype, 'pass');
+  const spy = vi.spyOn(DelayedChanges.prototype, 'pass').mockImplementation(function (...args) {
     const count = () => counts.add(Math.floor(metered() / value.length));
     count();
     queueMicrotask(count);

@@ -1,14 +1,14 @@
 /**
- * Gets a hold on a directory's server: on the one that runs, or else on a new one. The directory's lock decides among
- * servers that start at the same moment, and the starters of the losers attach to the winner.
+ * Gets a reference to a directory's server: to the one that runs, or else to a new one. The directory's lock decides
+ * among servers that start at the same moment, and the starters of the losers attach to the winner.
  *
  * State: the starts in flight. The clients of one thread share a start, so a crash costs one process, not one for each.
  */
 import { KvorumError } from '@kvorum/common';
-import type { HoldOptions } from '@kvorum/common/internal';
+import type { ReferenceOptions } from '@kvorum/common/internal';
 import { delay } from '../adapters/system-clock.ts';
 import type { Directory } from './directory.ts';
-import { Hold } from './hold.ts';
+import { Reference } from './reference.ts';
 import { checkPermissionModel } from './permission-model.ts';
 import { ServerLaunch } from './server-launch.ts';
 import { findServerProgram } from './server-program.ts';
@@ -21,11 +21,11 @@ const STARTS = Symbol.for('kvorum.server-starts');
 /** Each start resolves with its failure, or with undefined once the server serves. */
 type Starts = Map<string, Promise<KvorumError | undefined>>;
 
-export async function attach(directory: Directory, options: HoldOptions): Promise<Hold> {
+export async function attach(directory: Directory, options: ReferenceOptions): Promise<Reference> {
   let failures = 0;
   for (;;) {
-    const taken = await Hold.take(directory.path, options);
-    if (taken instanceof Hold) return taken;
+    const taken = await Reference.take(directory.path, options);
+    if (taken instanceof Reference) return taken;
     // The directory was in use by a server that has now made way.
     if (taken === 'ended') failures = 0;
 
@@ -40,7 +40,10 @@ export async function attach(directory: Directory, options: HoldOptions): Promis
 }
 
 /** Resolves with undefined if another client has started the server. */
-async function startOrJoin(directory: Directory, options: HoldOptions): Promise<Hold | KvorumError | undefined> {
+async function startOrJoin(
+  directory: Directory,
+  options: ReferenceOptions,
+): Promise<Reference | KvorumError | undefined> {
   const shared = globalThis as { [STARTS]?: Starts };
   shared[STARTS] ??= new Map();
   const starts = shared[STARTS];
@@ -58,13 +61,13 @@ async function startOrJoin(directory: Directory, options: HoldOptions): Promise<
   return started;
 }
 
-async function start(directory: Directory, options: HoldOptions): Promise<Hold | KvorumError> {
+async function start(directory: Directory, options: ReferenceOptions): Promise<Reference | KvorumError> {
   checkPermissionModel(directory);
   const launch = await ServerLaunch.start(directory, await findServerProgram(directory));
   // The server is known to be running, so its proof needs no timeout.
-  const taken = (await launch.hasClaimed()) ? await Hold.take(directory.path, options, 0) : undefined;
+  const taken = (await launch.hasClaimed()) ? await Reference.take(directory.path, options, 0) : undefined;
   launch.release();
-  if (!(taken instanceof Hold)) return launch.failure();
+  if (!(taken instanceof Reference)) return launch.failure();
   launch.detach();
   return taken;
 }

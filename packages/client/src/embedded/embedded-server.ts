@@ -2,21 +2,21 @@
  * One opener's view of a directory's server: it holds the server from `acquire` to `release`, and attaches again
  * whenever the server dies.
  *
- * State: the latest hold. Invariants: at most one attach is in flight, and `release` waits for it; a restart never
+ * State: the latest reference. Invariants: at most one attach is in flight, and `release` waits for it; a restart never
  * creates a store in place of one that was removed.
  */
 import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { retryIfHeld } from '../adapters/held-files.ts';
 import { KvorumError } from '@kvorum/common';
-import type { HoldOptions, RedisLogin, Request } from '@kvorum/common/internal';
+import type { ReferenceOptions, RedisLogin, Request } from '@kvorum/common/internal';
 import { SocketRefused } from '../adapters/dial-trouble.ts';
 import { backgroundClock } from '../adapters/system-clock.ts';
 import { attach } from './attach.ts';
 import type { Directory } from './directory.ts';
 import { holdsStore, realPathOf } from './directory.ts';
 import { ask } from './endpoint.ts';
-import { Hold } from './hold.ts';
+import { Reference } from './reference.ts';
 import { RedisAccess } from './redis-access.ts';
 
 /** The pause after a restart has failed, as on a full disk. */
@@ -28,18 +28,18 @@ export class EmbeddedServer {
   readonly #directory: Directory;
   #redis: RedisAccess | undefined;
   /** With `redis`, the application has `redisUrl`, which cannot follow a change of the port. */
-  readonly #options: HoldOptions;
+  readonly #options: ReferenceOptions;
   #servingRedis: Promise<RedisAccess> | undefined;
   /** Has no links once the server is held. A deployment may remove a link, and a restart must still find the store. */
   #realPath: string;
-  #hold: Hold | undefined;
+  #reference: Reference | undefined;
   #attaching: Promise<void> | undefined;
   #cancelRestart: (() => void) | undefined;
   #released: Promise<void> | undefined;
   /** The latest warning of this outage, which is not repeated. */
   #warning: string | undefined;
 
-  constructor(directory: Directory, options: HoldOptions) {
+  constructor(directory: Directory, options: ReferenceOptions) {
     this.#directory = directory;
     this.#realPath = directory.path;
     this.#options = options;
@@ -51,12 +51,12 @@ export class EmbeddedServer {
   }
 
   get isFinalized(): boolean {
-    return this.#hold?.grant.isFinalized === true;
+    return this.#reference?.grant.isFinalized === true;
   }
 
   async acquire(): Promise<void> {
     try {
-      this.#attaching = this.#attach().then((hold) => this.#keep(hold));
+      this.#attaching = this.#attach().then((reference) => this.#keep(reference));
       await this.#attaching;
     } catch (error) {
       await this.release();
@@ -74,11 +74,11 @@ export class EmbeddedServer {
   async #openRedisPort(): Promise<RedisAccess> {
     this.#redis ??= this.#newRedisAccess();
     await this.#attaching;
-    // A server opens its Redis port when it grants a hold, and keeps the port after that hold's release.
-    const hold = await Hold.take(this.#realPath, { redis: true });
-    if (!(hold instanceof Hold) || hold.grant.redis === undefined)
+    // A server opens its Redis port when it grants a reference, and keeps the port after that reference's release.
+    const reference = await Reference.take(this.#realPath, { redis: true });
+    if (!(reference instanceof Reference) || reference.grant.redis === undefined)
       throw new KvorumError('unavailable', this.#describe(this.#warning ?? 'does not answer; try again'));
-    await this.#redis.follow(hold.grant.redis).finally(() => hold.release());
+    await this.#redis.follow(reference.grant.redis).finally(() => reference.release());
     return this.#redis;
   }
 
@@ -95,8 +95,8 @@ export class EmbeddedServer {
 
   /** Opens a connection to the server that is held. Resolves with undefined while that server is down. */
   async #connect(request: Request, allowsExit: boolean): Promise<Socket | undefined> {
-    if (this.#hold === undefined) return undefined;
-    return (await ask(this.#hold.endpoint, request, { allowsExit }))?.socket;
+    if (this.#reference === undefined) return undefined;
+    return (await ask(this.#reference.endpoint, request, { allowsExit }))?.socket;
   }
 
   /** Resolves once the server has ended, or serves only others. Never rejects. */
@@ -108,14 +108,14 @@ export class EmbeddedServer {
 
   async #release(): Promise<void> {
     await Promise.allSettled([this.#attaching]);
-    await this.#hold?.release();
+    await this.#reference?.release();
     this.#redis?.close();
     if (!this.#directory.isTemporary) return;
     // The server removes the directory too, unless it was killed.
     await retryIfHeld(() => rm(this.#directory.path, { recursive: true, force: true })).catch(() => undefined);
   }
 
-  async #attach(): Promise<Hold> {
+  async #attach(): Promise<Reference> {
     const directory = { ...this.#directory, path: this.#realPath };
     const options = { ...this.#options, redis: this.#redis !== undefined };
     try {
@@ -126,18 +126,18 @@ export class EmbeddedServer {
     }
   }
 
-  async #keep(hold: Hold): Promise<void> {
-    const { redis } = hold.grant;
+  async #keep(reference: Reference): Promise<void> {
+    const { redis } = reference.grant;
     try {
       if (redis !== undefined) await this.#redis?.follow(redis);
     } catch (error) {
-      await hold.release();
+      await reference.release();
       throw error;
     }
-    this.#hold = hold;
+    this.#reference = reference;
     this.#realPath = realPathOf(this.#realPath);
     this.#warning = undefined;
-    void hold.closed.then(() => this.#restart(hold.grant.clusterId));
+    void reference.closed.then(() => this.#restart(reference.grant.clusterId));
   }
 
   #restart(clusterId: string): void {
@@ -153,13 +153,13 @@ export class EmbeddedServer {
     const gone =
       'has stopped, because its data was removed or replaced; close this client, and open the directory again';
     if (!holdsStore(this.#realPath)) return this.#warn(gone);
-    const hold = await this.#attach();
-    if (hold.grant.clusterId !== clusterId) {
-      await hold.release();
+    const reference = await this.#attach();
+    if (reference.grant.clusterId !== clusterId) {
+      await reference.release();
       return this.#warn(gone);
     }
     const formerUrl = this.redisUrl;
-    await this.#keep(hold);
+    await this.#keep(reference);
     // The URL has a password, which must not reach a log.
     if (this.#options.redis && this.redisUrl !== formerUrl)
       this.#warn('was restarted, but another program has its Redis port; connect Redis clients to the new redisUrl');

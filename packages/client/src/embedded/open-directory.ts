@@ -1,5 +1,5 @@
 /** Opens a directory for an application, for `open` of `kvorum/local`. */
-import type { HoldOptions } from '@kvorum/common/internal';
+import type { ReferenceOptions } from '@kvorum/common/internal';
 import { REDIS_DATABASE_1_KEY } from '@kvorum/common/internal';
 import { KeepAlive } from '../adapters/keep-alive.ts';
 import { callError } from '../calls/boundary/call-error.ts';
@@ -12,9 +12,16 @@ import { EmbeddedServer } from './embedded-server.ts';
 /** The timeout of the application's calls may be too short for a server that has just started. */
 const OPEN_TIMEOUT_MS = 30_000;
 
-/** With `hold.redis`, the client has the property `redisUrl`. */
-export async function openDirectory(directory: Directory, hold: HoldOptions, options: ConnectOptions): Promise<Client> {
-  const server = new EmbeddedServer({ ...directory, user: ownerToActAs(directory.path), mayRunAsRoot: true }, hold);
+/** With `reference.redis`, the client has the property `redisUrl`. */
+export async function openDirectory(
+  directory: Directory,
+  reference: ReferenceOptions,
+  options: ConnectOptions,
+): Promise<Client> {
+  const server = new EmbeddedServer(
+    { ...directory, user: ownerToActAs(directory.path), mayRunAsRoot: true },
+    reference,
+  );
   const { signal } = options;
   const patiently = { signal, timeoutMs: OPEN_TIMEOUT_MS };
   let client: Client | undefined;
@@ -23,11 +30,11 @@ export async function openDirectory(directory: Directory, hold: HoldOptions, opt
     await client.ready({ signal });
     // The only node runs this release, so an upgrade is complete.
     if (!server.isFinalized) await client.cluster.finalize(patiently);
-    if (hold.redis) server.usesDatabase1 = (await client.get(REDIS_DATABASE_1_KEY, patiently)) !== undefined;
+    if (reference.redis) server.usesDatabase1 = (await client.get(REDIS_DATABASE_1_KEY, patiently)) !== undefined;
   } catch (error) {
     await client?.close();
     throw callError(error, 'open');
   }
   // The property is not enumerable, so that a log of the client does not show the password.
-  return hold.redis ? Object.defineProperty(client, 'redisUrl', { get: () => server.redisUrl }) : client;
+  return reference.redis ? Object.defineProperty(client, 'redisUrl', { get: () => server.redisUrl }) : client;
 }

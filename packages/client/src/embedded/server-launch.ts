@@ -11,7 +11,7 @@ import path from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { KvorumError } from '@kvorum/common';
 import type { Report } from '@kvorum/common/internal';
-import { FIRST_HOLD_DESCRIPTOR, restrictionOf } from '@kvorum/common/internal';
+import { FIRST_REFERENCE_DESCRIPTOR, restrictionOf } from '@kvorum/common/internal';
 import { backgroundClock, delay } from '../adapters/system-clock.ts';
 import type { Directory } from './directory.ts';
 import type { ServerProgram } from './server-program.ts';
@@ -28,7 +28,7 @@ const CLAIM_MS_MAX = 60_000;
 const SHELL = '/bin/sh';
 const NODE_LAUNCHER = `
   const [program, ...args] = process.argv.slice(1);
-  const options = { stdio: ['ignore', 1, 2, ${FIRST_HOLD_DESCRIPTOR}, ${PACKED_DESCRIPTOR}], detached: true, windowsHide: true };
+  const options = { stdio: ['ignore', 1, 2, ${FIRST_REFERENCE_DESCRIPTOR}, ${PACKED_DESCRIPTOR}], detached: true, windowsHide: true };
   require('node:child_process').spawn(program, args, options).unref();`;
 
 export class ServerLaunch {
@@ -97,7 +97,9 @@ export class ServerLaunch {
     throw startError(this.#directory, `has not started within ${timeoutMs / 1000} s`, advice);
   }
 
-  /** A server that the shell has launched is in the shell's process group. Any other ends once it finds no hold. */
+  /**
+   * A server that the shell has launched is in the shell's process group. Any other ends once it finds no reference.
+   */
   #kill(): void {
     try {
       process.kill(-Number(this.#child.pid), 'SIGKILL');
@@ -108,9 +110,9 @@ export class ServerLaunch {
     this.detach();
   }
 
-  /** Ends the hold that the server has inherited. */
+  /** Ends the reference that the server has inherited. */
   release(): void {
-    this.#child.stdio[FIRST_HOLD_DESCRIPTOR]?.destroy();
+    this.#child.stdio[FIRST_REFERENCE_DESCRIPTOR]?.destroy();
   }
 
   /** Stops listening to a server that serves, so that it does not keep this process alive. */

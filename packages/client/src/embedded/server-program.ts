@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { KvorumError } from '@kvorum/common';
-import { FIRST_HOLD_DESCRIPTOR } from '@kvorum/common/internal';
+import { FIRST_REFERENCE_DESCRIPTOR } from '@kvorum/common/internal';
 import type { Directory } from './directory.ts';
 
 export interface ServerProgram {
@@ -15,7 +15,7 @@ export interface ServerProgram {
   readonly packed?: Uint8Array;
 }
 
-export const PACKED_DESCRIPTOR = FIRST_HOLD_DESCRIPTOR + 1;
+export const PACKED_DESCRIPTOR = FIRST_REFERENCE_DESCRIPTOR + 1;
 const RUN_PACKED = [
   `const script = String(zlib.brotliDecompressSync(fs.readFileSync(${PACKED_DESCRIPTOR})))`,
   `fs.closeSync(${PACKED_DESCRIPTOR})`,

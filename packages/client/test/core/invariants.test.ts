@@ -10,7 +10,7 @@ import { WritePath } from '../../src/core/data-path/write-path.ts';
 import { ClientCore, defaultClientTimings } from '../../src/core/index.ts';
 import { KeptLease } from '../../src/core/leases/kept-lease.ts';
 import { GroupChannel } from '../../src/core/state/group-channel.ts';
-import { HeldChanges } from '../../src/core/watch/held-changes.ts';
+import { DelayedChanges } from '../../src/core/watch/delayed-changes.ts';
 import { Watches } from '../../src/core/watch/watches.ts';
 import { createClient } from '../../src/index.ts';
 import { ModelServers } from '../watch/model-servers.ts';
@@ -135,7 +135,7 @@ describe('a watch', () => {
   });
 
   it('loses no revision on the way from its subscription', () => {
-    plant(HeldChanges, 'pass', (_pass, _group, arrived) =>
+    plant(DelayedChanges, 'pass', (_pass, _group, arrived) =>
       arrived.to === 2 ? { ...arrived, to: arrived.from, changes: [] } : arrived,
     );
     expectViolation('a watch continues where its cursor ends', watchWrites);

@@ -6,9 +6,9 @@
  *    server, and reads the {@link Report}s on that server's standard output.
  * 2. The opener connects, and sends a {@link Challenge}. The server answers with its own, and with its {@link Proof}.
  * 3. The opener checks that proof, and sends its own with a {@link Request}. The server checks it in turn.
- * 4. For a hold, the server sends a {@link Grant} once it serves, or {@link Ending} if its last hold has ended. The
- *    hold lasts until the opener sends another line, or the connection closes. The server then closes the connection;
- *    after the last hold, it does so by exiting.
+ * 4. For a reference (`hold`), the server sends a {@link Grant} once it serves, or {@link Ending} if its last reference
+ *    has ended. The reference lasts until the opener sends another line, or the connection closes. The server then
+ *    closes the connection; after the last reference, it does so by exiting.
  * 5. For another request, the server sends an empty object, and the connection then carries that protocol.
  *
  * The secret never travels, and each run of the server has a new one. So a program that takes a dead server's port can
@@ -21,8 +21,8 @@ export const LOOPBACK = '127.0.0.1';
 /** The names in the run folder. */
 export const ACCESS_FILE = 'access';
 export const SERVER_SOCKET = 'server';
-/** The server's descriptor of its starter's hold. Node.js would close the standard input when a launcher exits. */
-export const FIRST_HOLD_DESCRIPTOR = 3;
+/** The server's descriptor of its starter's reference. Node.js would close the standard input when a launcher exits. */
+export const FIRST_REFERENCE_DESCRIPTOR = 3;
 
 export interface Access {
   readonly secret: string;
@@ -45,15 +45,15 @@ export interface Proof {
   readonly proof: string;
 }
 
-export interface HoldOptions {
+export interface ReferenceOptions {
   /** Whether the server must open its Redis port. */
   readonly redis: boolean;
-  /** Whether that port serves FLUSHALL, and FLUSHDB in database 0, while the hold lasts. */
+  /** Whether that port serves FLUSHALL, and FLUSHDB in database 0, while the reference lasts. */
   readonly redisAllowFlush?: boolean;
 }
 
 export type Request =
-  | ({ readonly type: 'hold' } & HoldOptions)
+  | ({ readonly type: 'hold' } & ReferenceOptions)
   | { readonly type: 'client' }
   /** A Redis client's connection that the opener relays. That client must log in with `password`. */
   | { readonly type: 'redis'; readonly password: string };

@@ -50,7 +50,7 @@ export class Gate {
     return { port: (server.address() as AddressInfo).port };
   }
 
-  /** The holds decide how long the process lives. */
+  /** The references decide how long the process lives. */
   #newServer(): Server {
     return createServer({ allowHalfOpen: true, noDelay: true }, (socket) => this.#accept(socket)).unref();
   }

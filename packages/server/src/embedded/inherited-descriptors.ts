@@ -4,7 +4,7 @@
  * that lock.
  */
 import { closeSync, readdirSync, readFileSync } from 'node:fs';
-import { FIRST_HOLD_DESCRIPTOR } from '@kvorum/common/internal';
+import { FIRST_REFERENCE_DESCRIPTOR } from '@kvorum/common/internal';
 
 const DESCRIPTORS = '/proc/self/fdinfo';
 /** Node.js opens all its own descriptors with this flag, and a descriptor that has it is not inherited. */
@@ -14,7 +14,7 @@ export function closeInheritedDescriptors(): void {
   // Under Wine the folder exists too, but its numbers are not this program's descriptors.
   if (process.platform !== 'linux') return;
   for (const descriptor of openDescriptors()) {
-    if (descriptor > FIRST_HOLD_DESCRIPTOR && isInherited(descriptor)) closeSync(descriptor);
+    if (descriptor > FIRST_REFERENCE_DESCRIPTOR && isInherited(descriptor)) closeSync(descriptor);
   }
 }
 

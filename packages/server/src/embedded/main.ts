@@ -13,7 +13,7 @@ import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import type { ErrorCode } from '@kvorum/common';
 import { InvalidSettings, KvorumError } from '@kvorum/common';
 import type { Ending, Report } from '@kvorum/common/internal';
-import { EMBEDDED_ADDRESS, FIRST_HOLD_DESCRIPTOR, sendLine } from '@kvorum/common/internal';
+import { EMBEDDED_ADDRESS, FIRST_REFERENCE_DESCRIPTOR, sendLine } from '@kvorum/common/internal';
 import { redirectLog } from '../adapters/logs/log-output.ts';
 import { DirectoryUnusable } from '../adapters/storage/data-directory.ts';
 import { NoRoom } from '../adapters/storage/disk-room.ts';
@@ -23,7 +23,7 @@ import { embed } from '../process/embedding.ts';
 import { ignoreSignals, signalActions } from '../process/signals.ts';
 import { claimForEmbedding } from './claim.ts';
 import { Gate } from './gate.ts';
-import { Holds } from './holds.ts';
+import { References } from './references.ts';
 import { closeInheritedDescriptors } from './inherited-descriptors.ts';
 import { LogFile } from './log-file.ts';
 import { findLost } from './lost-files.ts';
@@ -75,20 +75,21 @@ async function start(given: string, isTemporary: boolean, loadServer: () => Prom
   let isRestarting = false;
   // A start is not interrupted, because its storage thread could create a removed directory again.
   const stopIfReleased = (): void => {
-    if (hasStarted && holds.areReleased) signalActions.stop('SIGTERM');
+    if (hasStarted && references.areReleased) signalActions.stop('SIGTERM');
   };
-  const holds = new Holds(firstHold(), stopIfReleased);
+  const references = new References(firstReference(), stopIfReleased);
   const directory = claimForEmbedding(given);
   process.on('exit', () => {
     if (!isLoaded) directory.markStartFailed();
     directory.release();
     // While it is held, an opener starts the server again.
-    if (isTemporary && holds.areReleased)
+    if (isTemporary && references.areReleased)
       retryIfHeldSync(() => rmSync(directory.path, { recursive: true, force: true }));
   });
   const gate = new Gate(directory.id, (socket, request) => {
     // This opener waits until the process has ended, and then starts another.
-    if (request.type === 'hold' && !holds.add(socket, request)) sendLine(socket, { isEnding: true } satisfies Ending);
+    if (request.type === 'hold' && !references.add(socket, request))
+      sendLine(socket, { isEnding: true } satisfies Ending);
     else void serving.then((service) => service.serve(socket, request));
   });
   const filesForOpeners = [path.join(directory.path, 'LOCK'), ...(await gate.open(directory.runFolder))];
@@ -107,7 +108,7 @@ async function start(given: string, isTemporary: boolean, loadServer: () => Prom
   embed({
     directory,
     port,
-    allowsFlush: () => isTemporary || holds.allowFlush,
+    allowsFlush: () => isTemporary || references.allowFlush,
     onDataIntact: (logger) => {
       const lost = hasStarted && !isRestarting ? findLost(filesForOpeners) : undefined;
       if (lost === undefined) return;
@@ -128,9 +129,9 @@ async function start(given: string, isTemporary: boolean, loadServer: () => Prom
   isLoaded = true;
 }
 
-function firstHold(): Socket {
+function firstReference(): Socket {
   try {
-    return new Socket({ fd: FIRST_HOLD_DESCRIPTOR, readable: true, writable: false });
+    return new Socket({ fd: FIRST_REFERENCE_DESCRIPTOR, readable: true, writable: false });
   } catch (cause) {
     const message = 'only open() of the same release starts an embedded server; after an upgrade, restart the program';
     throw new KvorumError('unsupported-version', message, { cause });

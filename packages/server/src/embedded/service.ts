@@ -1,5 +1,5 @@
 /**
- * Serves the requests of openers: grants holds, opens the Redis port when the first opener asks for it, and hands
+ * Serves the requests of openers: grants references, opens the Redis port when the first opener asks for it, and hands
  * connections to the node.
  *
  * State: the Redis port once it has been asked for.

@@ -23,7 +23,7 @@ export const transactionBugs = [
   mutant(
     'parts-not-held',
     'A watch delivers each part as it arrives.',
-    'HeldChanges.pass',
+    'DelayedChanges.pass',
     'last > arrived.to',
     'false',
   ),

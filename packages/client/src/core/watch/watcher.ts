@@ -21,8 +21,8 @@ import { FENCE_REVISION_JUMP, KvorumError } from '@kvorum/common';
 import { checkInvariant, countsOf, layoutAfter } from '@kvorum/common/internal';
 import type { Cursor, Load } from './cursor.ts';
 import type { ResetReason } from './followed-group.ts';
-import type { Delivery, HeldBudget } from './held-changes.ts';
-import { HeldChanges } from './held-changes.ts';
+import type { Delivery, DelayBudget } from './delayed-changes.ts';
+import { DelayedChanges } from './delayed-changes.ts';
 import { Journal } from './journal.ts';
 import type { KeySelection } from './key-selection.ts';
 import { groupsOf, rangeOf } from './key-selection.ts';
@@ -50,11 +50,11 @@ export interface WatcherListener {
 export interface WatcherOwner {
   subscribe(keys: KeySelection, starts: readonly WatchStart[], listener: ChangeListener): SubscriptionHandle;
   /** @internal */
-  readonly heldBudget: HeldBudget;
+  readonly delayBudget: DelayBudget;
   readonly read: WatchHost['read'];
   onReady(): void;
   /** Delays the client's writes to a group until the returned function is called. */
-  holdWrites(group: GroupId): () => void;
+  delayWrites(group: GroupId): () => void;
   onClosed(): void;
 }
 
@@ -66,7 +66,7 @@ export class Watcher {
   readonly #spec: WatchSpec;
   readonly #listener: WatcherListener;
   readonly #buffer: WatchBuffer;
-  readonly #held: HeldChanges;
+  readonly #delayed: DelayedChanges;
   readonly #loader: StateLoader;
   /** The groups without a starting point, with the function that releases their writes. */
   readonly #unstarted = new Map<GroupId, (() => void) | undefined>();
@@ -98,7 +98,7 @@ export class Watcher {
     this.#taken = { trail: this.#journal.trail };
     this.#isWithholding = spec.start === 'now';
     this.#buffer = new WatchBuffer(host.timings.watchBufferBytes);
-    this.#held = new HeldChanges(owner.heldBudget);
+    this.#delayed = new DelayedChanges(owner.delayBudget);
     this.#loader = new StateLoader(host, rangeOf(spec.keys), {
       read: owner.read,
       isFull: () => this.#buffer.isFull,
@@ -119,9 +119,9 @@ export class Watcher {
     return !this.#isWithholding && !this.#buffer.isEmpty;
   }
 
-  /** The approximate memory of the changes that are held back or not yet taken. @internal */
+  /** The approximate memory of the changes that are delayed or not yet taken. @internal */
   get bufferedBytes(): number {
-    return this.#held.bytes + this.#buffer.bytes;
+    return this.#delayed.bytes + this.#buffer.bytes;
   }
 
   /** Called when the layout is known. */
@@ -144,7 +144,7 @@ export class Watcher {
     } else if (precedesSplit(first, keys, layout)) this.#reset(firstGroupOf(first), 'split');
     else if (first.groups.some(({ group }) => group >= layout.groups.length)) return this.#awaitSplit(groups);
     else return this.#refuseCursor(OTHER_PARTITIONS);
-    for (const group of this.#unstarted.keys()) this.#unstarted.set(group, this.#owner.holdWrites(group));
+    for (const group of this.#unstarted.keys()) this.#unstarted.set(group, this.#owner.delayWrites(group));
     this.#follow(groups);
   }
 
@@ -188,7 +188,7 @@ export class Watcher {
       onProgress: (group, from, to, changes, largeCommits) =>
         this.#onProgress(group, { from, to, changes, largeCommits }),
       onStart: (group, revision) => this.#start(group, revision),
-      hasBacklog: () => !this.#buffer.isEmpty || !this.#held.isEmpty,
+      hasBacklog: () => !this.#buffer.isEmpty || !this.#delayed.isEmpty,
       onReset: (group, reason) => {
         this.#reset(group, reason);
         this.#publish();
@@ -251,7 +251,7 @@ export class Watcher {
     this.#isClosed = true;
     this.#isWithholding = false;
     this.#subscription?.close();
-    this.#held.clear();
+    this.#delayed.clear();
     this.#loader.clear();
     for (const releaseWrites of this.#unstarted.values()) releaseWrites?.();
     this.#owner.onClosed();
@@ -269,7 +269,7 @@ export class Watcher {
 
   #reset(group: GroupId, reason: ResetReason): void {
     this.#foreignCluster = undefined;
-    this.#held.clear();
+    this.#delayed.clear();
     this.#loader.clear();
     this.#startFrom(this.#blank);
     this.#pushStatus({ type: 'reset', group, reason });
@@ -285,7 +285,7 @@ export class Watcher {
     if (this.#unstarted.has(group)) this.#start(group, arrived.from);
     if (this.#isClosed) return;
     this.#unaccepted?.delete(group);
-    const delivery = this.#held.pass(group, arrived);
+    const delivery = this.#delayed.pass(group, arrived);
     const { from, to, changes } = delivery;
     if (to > from) this.#pushChanges(group, delivery);
     if (this.#loading.has(group)) {
@@ -318,7 +318,7 @@ export class Watcher {
     let next = 0;
     while (next < skip && changes[next]?.revision === from + 1) next += 1;
     const before = this.#journal.trail;
-    const isCommon = this.#loading.size === 0 && this.#skipping.size === 0 && this.#held.isEmpty;
+    const isCommon = this.#loading.size === 0 && this.#skipping.size === 0 && this.#delayed.isEmpty;
     if (skip > 0) this.#skipping.delete(group);
     this.#buffer.push({
       type: 'run',

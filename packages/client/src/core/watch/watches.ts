@@ -9,7 +9,7 @@ import type { CancelTimer, Layout, WatchStart, WatchTarget } from '@kvorum/commo
 import { KvorumError } from '@kvorum/common';
 import type { Denial } from '../routing/denial.ts';
 import { clientClosed } from '../steps/errors.ts';
-import type { HeldBudget } from './held-changes.ts';
+import type { DelayBudget } from './delayed-changes.ts';
 import { SharedSubscriptions } from './shared-subscriptions.ts';
 import { StartingPoints } from './starting-points.ts';
 import type { SubscriptionListener } from './subscription.ts';
@@ -22,8 +22,8 @@ import { WriteGate } from './write-gate.ts';
 
 /** The number of subscriptions that adds one tick to the interval between checks. */
 const SUBSCRIPTIONS_PER_CHECK = 2000;
-/** The limit on the held changes of all watchers, as a multiple of one watcher's buffer. */
-const HELD_BUFFERS_MAX = 128;
+/** The limit on the delayed changes of all watchers, as a multiple of one watcher's buffer. */
+const DELAYED_BUFFERS_MAX = 128;
 
 export class Watches {
   readonly gate = new WriteGate();
@@ -35,7 +35,7 @@ export class Watches {
   readonly #shared: SharedSubscriptions;
   readonly #traffic: WatchTraffic;
   readonly #startingPoints: StartingPoints;
-  readonly #heldBudget: HeldBudget;
+  readonly #delayBudget: DelayBudget;
   #skippedChecks = 0;
   #cancelTimer: CancelTimer | undefined;
   /** Whether the timer is set for longer than `watchCheckMs`. */
@@ -45,7 +45,7 @@ export class Watches {
   constructor(host: WatchHost, denial: () => Denial | undefined) {
     this.#host = host;
     this.#denial = denial;
-    this.#heldBudget = { bytesLeft: HELD_BUFFERS_MAX * host.timings.watchBufferBytes };
+    this.#delayBudget = { bytesLeft: DELAYED_BUFFERS_MAX * host.timings.watchBufferBytes };
     this.#shared = new SharedSubscriptions(host.clock, (...args) => this.subscribe(...args));
     this.#traffic = new WatchTraffic(host, this.#subscriptions);
     this.#startingPoints = new StartingPoints(host);
@@ -65,10 +65,10 @@ export class Watches {
     const startMs = this.#host.clock.monotonicMs();
     const owner: WatcherOwner = {
       subscribe: (keys, starts, onChanges) => this.#shared.join(keys, starts, onChanges),
-      heldBudget: this.#heldBudget,
+      delayBudget: this.#delayBudget,
       read: this.#traffic.read,
       onReady: () => this.#shared.mergeSoon(),
-      holdWrites: (group) => {
+      delayWrites: (group) => {
         this.#wake();
         return this.gate.addBarrier(group, startMs);
       },

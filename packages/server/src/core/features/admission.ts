@@ -72,23 +72,23 @@ function stagesOf(host: FeatureHost, { transactions, memory, disk, quotas }: Gua
       isNeeded: () => disk.isSpaceScarce || host.logStorage.space?.isLow === true,
       take: ({ replica, request, waiter }, next) => disk.take(replica, request, waiter, next),
     },
-    // 5. The quota guard refuses a write that would exceed a quota, and holds it while that is uncertain.
+    // 5. The quota guard refuses a write that would exceed a quota, and delays it while that is uncertain.
     {
       isNeeded: () => host.layout().quotas !== undefined,
       take: ({ replica, request, waiter }, next) => quotas.take(replica, request, waiter, next),
     },
-    // 6. The reservations answer a `reserve` command, and hold a write of reserved keys.
+    // 6. The reservations answer a `reserve` command, and delay a write of reserved keys.
     {
       isNeeded: ({ replica, request }) => request.reservation !== undefined || replica.reservations?.isActive === true,
       take: ({ replica, request, waiter }, next) => {
         if (replica.reservations?.take(request, waiter, next) !== true) next(request, waiter);
       },
     },
-    // 7. The intent waits hold a prepare whose locks a waiting request wants.
+    // 7. The intent waits delay a prepare whose locks a waiting request wants.
     {
       isNeeded: ({ replica }) => replica.intentWaits?.isActive === true,
       take: ({ replica, request, waiter }, next) => {
-        if (replica.intentWaits?.holdBack(request, waiter) !== true) next(request, waiter);
+        if (replica.intentWaits?.delay(request, waiter) !== true) next(request, waiter);
       },
     },
   ];

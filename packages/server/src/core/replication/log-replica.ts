@@ -33,7 +33,7 @@ import { ColdWrites } from './cold-writes.ts';
 import { checkedStep } from './checked-step.ts';
 import { DecisionGate } from './decision-gate.ts';
 import { BatchedApply } from './inputs/batched-apply.ts';
-import { HeldMessages } from './inputs/held-messages.ts';
+import { DelayedMessages } from './inputs/delayed-messages.ts';
 import type { LogProtocol, OpenedLog } from './log-protocol.ts';
 import { openLog, refusalOfLog } from './log-protocol.ts';
 import { compactionIndex } from './log-retention.ts';
@@ -77,7 +77,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
   readonly #applier: Applier<T>;
   readonly #reads: ReadQueue;
   readonly #coldWrites: ColdWrites;
-  readonly #heldMessages = new HeldMessages();
+  readonly #delayedMessages = new DelayedMessages();
   /** Holds the payloads of the log's entries. */
   readonly #arena = new Arena({ inOrder: true });
   readonly #heartbeats: PeerHeartbeats<T>;
@@ -246,14 +246,14 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   /**
-   * Held messages precede new ones, which keeps the leader's order. Resumed writes may come at any point, because
+   * Delayed messages precede new ones, which keeps the leader's order. Resumed writes may come at any point, because
    * `ColdWrites` keeps the order of each session.
    */
   #takeInputs(inputs: readonly ReplicaInput[], nowMs: number): void {
     if (this.#coldWrites.isActive) this.#coldWrites.resume();
     if (this.#canReleaseMessages(nowMs))
-      for (const { from, body } of this.#heldMessages.takeAll()) this.#onMessage(from, body);
-    for (const input of inputs) if (!this.#holdsBack(input, nowMs)) this.#onInput(input);
+      for (const { from, body } of this.#delayedMessages.takeAll()) this.#onMessage(from, body);
+    for (const input of inputs) if (!this.#delays(input, nowMs)) this.#onInput(input);
   }
 
   /**
@@ -315,12 +315,12 @@ export class LogReplica<T extends LogTypes> implements Replica {
   }
 
   #canReleaseMessages(nowMs: number): boolean {
-    return !this.#heldMessages.isEmpty && !this.#isLagging(nowMs);
+    return !this.#delayedMessages.isEmpty && !this.#isLagging(nowMs);
   }
 
-  #holdsBack(input: ReplicaInput, nowMs: number): boolean {
+  #delays(input: ReplicaInput, nowMs: number): boolean {
     if (input.type !== 'message' || input.from !== this.leader || !this.#isLagging(nowMs)) return false;
-    this.#heldMessages.add(input, this.#seat.limits);
+    this.#delayedMessages.add(input, this.#seat.limits);
     return true;
   }
 
@@ -379,7 +379,7 @@ export class LogReplica<T extends LogTypes> implements Replica {
 
   /** Whether reads are queued, and do not wait for a credit. Without a quorum the log refuses them. */
   #hasReadsToConfirm(): boolean {
-    return this.#reads.hasQueued && !(this.credit.holdsReads && this.#log.hasQuorum);
+    return this.#reads.hasQueued && !(this.credit.delaysReads && this.#log.hasQuorum);
   }
 
   /** The same for writes. They need not wait until the credit is applied, because their entry carries it. */

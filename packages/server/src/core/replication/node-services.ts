@@ -56,7 +56,7 @@ export interface NodeServices extends GroupCounts {
   /** Whether the replica may install a replica snapshot that has passed this higher number of splits. */
   readonly maySkipTo: (splits: number) => boolean;
   /** The memory of the keys that large transactions hold in all groups. @internal */
-  readonly keyHolds?: { bytes: number };
+  readonly prolongations?: { bytes: number };
   /** Spreads costly entries of the node's groups over turns. */
   readonly workBudget: Pick<WorkBudget, 'postpones' | 'charge' | 'costMs' | 'onRequest' | 'isIdle'>;
 }

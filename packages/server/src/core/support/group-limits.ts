@@ -85,7 +85,7 @@ export class GroupLimits {
   }
 
   /** The size of the leader's messages that a lagging follower may hold. */
-  get heldMessageBytesMax(): number {
+  get delayedMessageBytesMax(): number {
     return this.#limits.unwrittenBytesPerNodeMax / this.#hostedGroups() / 2;
   }
 

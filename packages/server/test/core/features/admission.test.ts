@@ -20,7 +20,7 @@ function rig(areNeeded: boolean) {
   const replica = {
     cuts: { concerns: () => areNeeded, judge: visit('split') },
     reservations: { isActive: areNeeded, take: visit('reservations') },
-    intentWaits: { isActive: areNeeded, holdBack: visit('intent waits') },
+    intentWaits: { isActive: areNeeded, delay: visit('intent waits') },
     submit: visit('replica'),
   };
   const admission = new Admission(

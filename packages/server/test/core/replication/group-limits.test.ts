@@ -5,7 +5,7 @@ import { toGroup } from '@kvorum/test-support/core/secured-cluster';
 import { b } from '@kvorum/test-support/core/values';
 import { describe, expect, it, vi } from 'vitest';
 import { limitsWithin } from '../../../src/config/memory-shares.ts';
-import { KeyHolds } from '../../../src/core/replication/contention/key-holds.ts';
+import { Prolongations } from '../../../src/core/replication/contention/prolongations.ts';
 import { ReservationGaps } from '../../../src/core/replication/contention/reservation-gaps.ts';
 import { Reservations } from '../../../src/core/replication/contention/reservations.ts';
 import { GroupLimits } from '../../../src/core/support/group-limits.ts';
@@ -70,10 +70,10 @@ describe.each([
   [12, 1],
   [1, 12],
 ])('one of %d partitions has %d shares', (partitions, shares) => {
-  it('of the holds of large transactions', () => {
-    const holds = new KeyHolds(limitsOf(partitions), { bytes: 0 });
-    for (let name = 0; name < 1000; name += 1) holds.prolong(String(name), ['key'], 0, Infinity);
-    expect(holds.size).toBe(64 * shares);
+  it('of the prolongations of large transactions', () => {
+    const prolongations = new Prolongations(limitsOf(partitions), { bytes: 0 });
+    for (let name = 0; name < 1000; name += 1) prolongations.prolong(String(name), ['key'], 0, Infinity);
+    expect(prolongations.size).toBe(64 * shares);
   });
 
   it('of the gaps for writers that cannot reserve', () => {

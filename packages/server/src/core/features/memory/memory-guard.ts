@@ -4,7 +4,7 @@
  *
  * 1. Growing writes are refused as `busy` while too much data waits for the disk: large requests first, so that clients
  *    with small ones can continue.
- * 2. With more of it, followers delay the messages of their leaders (held-messages.ts). The data reaches the disk
+ * 2. With more of it, followers delay the messages of their leaders (delayed-messages.ts). The data reaches the disk
  *    without those messages.
  * 3. A short command can write much, which shows only when it is applied. So replicas then also wait before they apply
  *    entries, and take turns.

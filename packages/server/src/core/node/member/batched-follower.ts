@@ -46,7 +46,7 @@ export class BatchedFollower {
   }
 
   /** Returns whether the follower's frame, which has grown to `bytes`, waits for the next batch (rules 2 and 3). */
-  holds(bytes: number): boolean {
+  mayDelay(bytes: number): boolean {
     const leftMs = this.#sentMs + BATCH_MS - this.#clock.monotonicMs();
     if (leftMs <= 0 || bytes > BATCH_BYTES) {
       this.#endBatch();

@@ -93,7 +93,7 @@ export class HostedGroups implements Member {
       components.disk,
       components.diskSpeed,
       components.rebuildGuard,
-      components.applyHold, // After `rebuildGuard`, whose obstacle ends the hold.
+      components.applyPause, // After `rebuildGuard`, whose obstacle ends the pause.
 
       // After the disk's components, since a round with a disk fault is not quiet. Before all that skip quiet rounds.
       components.quietRounds,

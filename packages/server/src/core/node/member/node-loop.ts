@@ -329,7 +329,7 @@ export class NodeLoop {
     const mayBatch = to === batched && purpose === 'entries' && !this.isAwaitedBy(to);
     frame.writer.endSized(start);
     if (frame.waitsFor === 'turn') return;
-    if (mayBatch && this.#batchedFollower.holds(frame.writer.length)) frame.waitsFor = 'batch';
+    if (mayBatch && this.#batchedFollower.mayDelay(frame.writer.length)) frame.waitsFor = 'batch';
     else if (purpose !== 'decision') this.#hurry(frame);
     else if (frame.waitsFor === 'round' && this.isAwaitedBy(to)) frame.waitsFor = 'commit';
   }

@@ -27,7 +27,7 @@ export class ReplicaFactory {
   readonly #ports: HostPorts;
   readonly #options: HostOptions;
   readonly #host: FactoryHost;
-  readonly #keyHolds = { bytes: 0 };
+  readonly #prolongations = { bytes: 0 };
 
   constructor(ports: HostPorts, options: HostOptions, host: FactoryHost) {
     this.#ports = ports;
@@ -99,17 +99,17 @@ export class ReplicaFactory {
 
   /** The services that every group gets. */
   #budgetsOf(group: GroupId): NodeServices {
-    const { replicas, workBudget, readScheduler, applyHold } = this.#host;
-    const hold = applyHold.isOver ? undefined : applyHold;
+    const { replicas, workBudget, readScheduler, applyPause } = this.#host;
+    const pause = applyPause.isOver ? undefined : applyPause;
     const { memory } = this.#host.features;
     return {
       ...noServices,
       workBudget,
       readScheduler,
-      isDiskBehind: () => hold?.holds(group) === true || memory.shouldWait(group),
-      mayApply: () => hold?.holds(group) !== true && memory.mayApply(group),
+      isDiskBehind: () => pause?.isPaused(group) === true || memory.shouldWait(group),
+      mayApply: () => pause?.isPaused(group) !== true && memory.mayApply(group),
       hostedGroups: () => replicas.size,
-      keyHolds: this.#keyHolds,
+      prolongations: this.#prolongations,
       overdueGroups: () => [...replicas.values()].filter(({ applied }) => applied.hasOverdue).length,
     };
   }

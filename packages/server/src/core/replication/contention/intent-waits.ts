@@ -86,7 +86,7 @@ export class IntentWaits {
   }
 
   /** Rule 2. Returns false if the new request may run now. */
-  holdBack(request: GroupRequest, waiter: Waiter): boolean {
+  delay(request: GroupRequest, waiter: Waiter): boolean {
     if (this.isEmpty) return false;
     const prepare = prepareIn(request);
     if (prepare === undefined) return false;

@@ -4,7 +4,7 @@
  * any time.
  *
  * 1. Reservations that conflict become active in order of arrival.
- * 2. An active reservation holds back new writes of its keys. It is granted once the earlier writes and intents have
+ * 2. An active reservation delays new writes of its keys. It is granted once the earlier writes and intents have
  *    finished. It ends with the commit of its transaction, or `RESERVATION_MS` after the grant. It waits for the grant
  *    at most as long.
  * 3. The waiting writes go before the next reservation, so a write waits for one holder at most, and never beyond
@@ -17,8 +17,8 @@
  *    reservation, and is refused. A transaction without intents waits `BRIEF_MS`. After a refusal, the coordinator asks
  *    for gaps (reservation-gaps.ts).
  * 7. The commands of a batch that need not wait proceed at once, and the client resends the others.
- * 8. A large transaction prolongs its reservation, and may add keys to it (key-holds.ts). Their writes are refused, and
- *    the clients retry.
+ * 8. A large transaction prolongs its reservation, and may add keys to it (prolongations.ts). Their writes are refused,
+ *    and the clients retry.
  *
  * State: the reservations and the waiting writes in order of arrival, and the keys of both.
  */
@@ -32,7 +32,7 @@ import type { CoordinationView } from '../../state/key-value-machine.ts';
 import type { Locks, NamedLocks } from '../../state/intents/lock-set.ts';
 import { keyLock, LockUnion } from '../../state/intents/lock-set.ts';
 import type { Invariants } from '../../state/invariants.ts';
-import { KeyHolds } from './key-holds.ts';
+import { Prolongations } from './prolongations.ts';
 import { refusePart } from './refuse-part.ts';
 import type { LogSeat } from '../replication-protocol.ts';
 import { ReservationGaps } from './reservation-gaps.ts';
@@ -48,7 +48,7 @@ export interface ReservationHost {
   wake(): void;
 }
 
-type Seat = Pick<LogSeat, 'clock' | 'settings' | 'limits' | 'keyHolds'>;
+type Seat = Pick<LogSeat, 'clock' | 'settings' | 'limits' | 'prolongations'>;
 
 interface Reservation {
   readonly locks: NamedLocks;
@@ -106,7 +106,7 @@ export class Reservations {
   /** The reservations, keyed by principal and id. */
   readonly #reservations = new Map<string, Reservation>();
   readonly #gaps: ReservationGaps;
-  readonly #holds: KeyHolds;
+  readonly #prolongations: Prolongations;
   #writes: Write[] = [];
   #writeBytes = 0;
   /** The keys of the reservations that are not queued. */
@@ -119,16 +119,16 @@ export class Reservations {
     this.#seat = seat;
     this.#host = host;
     this.#gaps = new ReservationGaps(seat.limits, seat.settings.limits.keyBytesMax);
-    this.#holds = new KeyHolds(seat.limits, seat.keyHolds ?? { bytes: 0 });
+    this.#prolongations = new Prolongations(seat.limits, seat.prolongations ?? { bytes: 0 });
   }
 
   get isEmpty(): boolean {
-    return this.#reservations.size + this.#writes.length + this.#gaps.size + this.#holds.size === 0;
+    return this.#reservations.size + this.#writes.length + this.#gaps.size + this.#prolongations.size === 0;
   }
 
   /** Returns false if the request may pass now. Otherwise it is answered, or handed to `next` later or in part. */
   take(request: ExecuteRequest, waiter: Waiter, next: NextStage): boolean {
-    if (request.reservation === undefined) return !this.isEmpty && this.#holdBack(request, waiter, next);
+    if (request.reservation === undefined) return !this.isEmpty && this.#delay(request, waiter, next);
     this.isActive = true;
     const name = `${request.principal ?? 0} ${request.reservation}`;
     const command = soleCommand(request)?.decode();
@@ -136,7 +136,7 @@ export class Reservations {
     if (command?.type !== 'reserve') {
       this.#end(name);
       this.#gaps.onUsed(name, this.#seat.clock.monotonicMs());
-      return this.#holdBack(request, waiter, next);
+      return this.#delay(request, waiter, next);
     }
     const locks = { shared: command.reads.map(keyLock), exclusive: command.writes.map(keyLock) };
     // Only a coordinator has no session.
@@ -159,14 +159,14 @@ export class Reservations {
       } else if (reservation.poll?.waiter.isAbandoned?.() === true || nowMs >= pollEndOf(reservation))
         this.#answer(reservation, 'waiting');
     }
-    const holdEndsMs = this.#holds.expire(nowMs);
+    const prolongationEndsMs = this.#prolongations.expire(nowMs);
     this.#passWrites(nowMs);
     const gaps = this.#gaps.advance(this.#reserved, nowMs);
     this.#activate(gaps.kept, nowMs);
     this.#grant(nowMs);
     this.#state.invariants.audit(this);
     this.isActive = !this.isEmpty;
-    let nextMs = Math.min(gaps.nextMs, holdEndsMs);
+    let nextMs = Math.min(gaps.nextMs, prolongationEndsMs);
     for (const reservation of this.#reservations.values())
       nextMs = Math.min(nextMs, reservation.endsAtMs, pollEndOf(reservation));
     return this.#writes.reduce((first, { dueMs }) => Math.min(first, dueMs), nextMs);
@@ -189,7 +189,7 @@ export class Reservations {
   /** Ends all reservations and passes the waiting writes to the replica, which no longer leads and so refuses them. */
   clear(): void {
     for (const name of this.#reservations.keys()) this.#end(name);
-    this.#holds.expire(Infinity);
+    this.#prolongations.expire(Infinity);
     this.#passWrites(-Infinity);
     this.#gaps.clear();
   }
@@ -229,7 +229,12 @@ export class Reservations {
     const reservation = this.#reservations.get(name);
     const granted = reservation?.state === 'granted' ? reservation : undefined;
     const keys = added.concat(granted?.locks.exclusive ?? []);
-    const endsAtMs = this.#holds.prolong(name, keys, clock.monotonicMs(), settings.limits.pendingBytesPerNodeMax / 2);
+    const endsAtMs = this.#prolongations.prolong(
+      name,
+      keys,
+      clock.monotonicMs(),
+      settings.limits.pendingBytesPerNodeMax / 2,
+    );
     if (granted !== undefined) granted.endsAtMs = endsAtMs ?? granted.endsAtMs;
     // End all gaps, or their coordinators would wait for this long reservation until their clients time out.
     if (granted !== undefined) this.#gaps.clear();
@@ -254,17 +259,17 @@ export class Reservations {
   }
 
   /** Returns false if the write may pass now. */
-  #holdBack(request: ExecuteRequest, waiter: Waiter, next: NextStage): boolean {
+  #delay(request: ExecuteRequest, waiter: Waiter, next: NextStage): boolean {
     const nowMs = this.#seat.clock.monotonicMs();
     const commands = commandsOf(request);
     const [command] = commands as [Command];
     // A holder may be waiting for the end of this part's transaction.
     if (command.type === 'prepare' && command.kind === 'part') return false;
     const locks = commands.map(writtenByCommand);
-    const isHeld = locks.map((each) => this.#holds.blocks(each));
+    const isProlonged = locks.map((each) => this.#prolongations.blocks(each));
     // A commit goes before the writes that have waited for it.
     const isBlocked = locks.map(
-      (each, place) => isHeld[place] === true || this.#isTaken(each, request.reservation === undefined),
+      (each, place) => isProlonged[place] === true || this.#isTaken(each, request.reservation === undefined),
     );
     commands.forEach((command, place) => {
       if (isBlocked[place] !== true) this.#gaps.forgetLosses(request.session, conditionallyWrittenBy(command), nowMs);
@@ -274,7 +279,7 @@ export class Reservations {
     if (command.type === 'decide' && this.#meetsIntent(exclusively([...command.checks, ...command.operations])))
       return false;
     const isPrepare = command.type === 'prepare';
-    if (isHeld.includes(true) && !isBlocked.includes(false)) waiter.reply(HELD);
+    if (isProlonged.includes(true) && !isBlocked.includes(false)) waiter.reply(HELD);
     // Rule 6. A prepare without an age was sent together with the others.
     else if (
       command.type === 'decide' ||
@@ -301,7 +306,7 @@ export class Reservations {
     for (const write of writes) {
       const { request, waiter, next, locks, isPrepare, dueMs } = write;
       const isBlocked = locks.some((each) => this.#isTaken(each));
-      if (locks.some((each) => this.#holds.blocks(each))) waiter.reply(HELD);
+      if (locks.some((each) => this.#prolongations.blocks(each))) waiter.reply(HELD);
       else if (isBlocked && nowMs < dueMs) this.#keepWaiting(write);
       else if (isBlocked && isPrepare) waiter.reply(IN_CONFLICT);
       else next(request, waiter);
@@ -355,7 +360,7 @@ export class Reservations {
   }
 
   #end(name: string): void {
-    this.#holds.end(name);
+    this.#prolongations.end(name);
     const reservation = this.#reservations.get(name);
     if (reservation === undefined) return;
     this.#reservations.delete(name);

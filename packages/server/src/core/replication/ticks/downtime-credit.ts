@@ -111,7 +111,7 @@ export class DowntimeCredit<T extends LogTypes> {
   }
 
   /** Whether the leader holds its linearizable reads back. */
-  get holdsReads(): boolean {
+  get delaysReads(): boolean {
     return this.isPolling || this.#phase.type === 'crediting';
   }
 

@@ -5,7 +5,7 @@ import { expect, test, vi } from 'vitest';
 import { execute, grant, revoke, Rig } from '@kvorum/test-support/core/rig';
 import type { LogState } from '../../../../src/core/replication/applied-view.ts';
 import { GroupLimits } from '../../../../src/core/support/group-limits.ts';
-import { HeldMessages } from '../../../../src/core/replication/inputs/held-messages.ts';
+import { DelayedMessages } from '../../../../src/core/replication/inputs/delayed-messages.ts';
 import { MemoryGuard } from '../../../../src/core/features/memory/memory-guard.ts';
 
 const key = Uint8Array.of(1);
@@ -66,7 +66,7 @@ test('a data group waits while too many bytes are unwritten, and is woken once w
 });
 
 test('a waiting follower drops further messages once those it holds exceed its byte limit', () => {
-  const held = new HeldMessages();
+  const held = new DelayedMessages();
   const limits = new GroupLimits({ ...defaultLimits, unwrittenBytesPerNodeMax: 300 });
   const holdFive = (): number => {
     for (let n = 0; n < 5; n += 1) held.add({ type: 'message', from: 1, body: new Uint8Array(100) }, limits);

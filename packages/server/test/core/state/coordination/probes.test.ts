@@ -200,7 +200,7 @@ it('a prepare is compared with the waiting requests without a read of a slow dis
   waits.release();
   storage.evictAll();
   const request = execute([prepare([step.put('plain', '3')], [exists('later')])]);
-  expect([waits.holdBack(request, waiter), storage.waits]).toEqual([true, []]);
+  expect([waits.delay(request, waiter), storage.waits]).toEqual([true, []]);
 });
 
 it('a waiting prepare is released without a read of a slow disk', () => {

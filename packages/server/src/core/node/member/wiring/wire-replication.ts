@@ -1,6 +1,6 @@
 /** Layer 2 of a member's components: those that copy, flush and pace its replicas, and those that judge its fitness. */
 import type { GroupId } from '@kvorum/common';
-import { ApplyHold } from '../../../cluster/membership/apply-hold.ts';
+import { ApplyPause } from '../../../cluster/membership/apply-pause.ts';
 import { RebuildGuard } from '../../../cluster/membership/rebuild-guard.ts';
 import { judgePeer } from '../../../cluster/peers/peer-health.ts';
 import { QuietRounds } from '../../../cluster/peers/quiet-rounds.ts';
@@ -65,7 +65,7 @@ export function wireReplication(
     rebuild: () => options.onRebuild?.(),
   };
   const rebuildGuard = new RebuildGuard(ports, rebuildHost, firstTransfer);
-  const applyHold = new ApplyHold(ports, {
+  const applyPause = new ApplyPause(ports, {
     ...shared,
     hasObstacle: () => rebuildGuard.obstacle !== undefined,
     wake: (group) => loop.wake(group),
@@ -91,7 +91,7 @@ export function wireReplication(
     workBudget,
     readScheduler,
     rebuildGuard,
-    applyHold,
+    applyPause,
     disk,
     diskStallLog,
     fitness,

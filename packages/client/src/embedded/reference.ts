@@ -1,6 +1,6 @@
-/** A connection that holds an embedded server open. */
+/** A connection that keeps an embedded server open. */
 import type { Socket } from 'node:net';
-import type { Ending, Grant, HoldOptions } from '@kvorum/common/internal';
+import type { Ending, Grant, ReferenceOptions } from '@kvorum/common/internal';
 import { sendLine } from '@kvorum/common/internal';
 import type { Endpoint } from './endpoint.ts';
 import { ask, findEndpoint } from './endpoint.ts';
@@ -8,7 +8,7 @@ import { ask, findEndpoint } from './endpoint.ts';
 /** A server that is paused must not make `close` hang. */
 const RELEASE_TIMEOUT_MS = 30_000;
 
-export class Hold {
+export class Reference {
   readonly endpoint: Endpoint;
   readonly grant: Grant;
   /** Resolves once the connection has closed, for whatever reason. */
@@ -27,13 +27,17 @@ export class Hold {
    * Resolves with undefined unless the directory's own server answers, and with 'ended' once a server that had no
    * holder left is gone.
    */
-  static async take(directory: string, options: HoldOptions, timeoutMs?: number): Promise<Hold | 'ended' | undefined> {
+  static async take(
+    directory: string,
+    options: ReferenceOptions,
+    timeoutMs?: number,
+  ): Promise<Reference | 'ended' | undefined> {
     const endpoint = findEndpoint(directory);
     if (endpoint === undefined) return undefined;
     const exchange = await ask<Grant & Ending>(endpoint, { type: 'hold', ...options }, { timeoutMs });
     if (exchange === undefined) return undefined;
     const { socket, answer } = exchange;
-    if (answer.isEnding !== true) return new Hold(endpoint, answer as Grant, socket);
+    if (answer.isEnding !== true) return new Reference(endpoint, answer as Grant, socket);
     await awaitClose(socket);
     return 'ended';
   }

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { HeldChanges } from '../../src/core/watch/held-changes.ts';
+import { DelayedChanges } from '../../src/core/watch/delayed-changes.ts';
 
 it("bounds what a client's watchers hold together", () => {
   const budget = { bytesLeft: 15_000 };
-  const [one, other] = [new HeldChanges(budget), new HeldChanges(budget)];
+  const [one, other] = [new DelayedChanges(budget), new DelayedChanges(budget)];
   const changes = [1, 2].map((revision) => ({
     type: 'put',
     revision,

@@ -1,10 +1,10 @@
 /**
- * Holds back the changes of a large transaction until its last revision has arrived, so that they enter a watch as one
+ * Delays the changes of a large transaction until its last revision has arrived, so that they enter a watch as one
  * run.
  *
- * State: the held changes of each group. Invariants: a group's deliveries have no gaps; a client's watchers together
- * stay within one budget, and a transaction that exceeds it is delivered in pieces. The newest revision stays held even
- * then, so a change follows every piece but the last.
+ * State: the delayed changes of each group. Invariants: a group's deliveries have no gaps; a client's watchers together
+ * stay within one budget, and a transaction that exceeds it is delivered in pieces. The newest revision stays delayed
+ * even then, so a change follows every piece but the last.
  */
 import type { Change, GroupId, Version } from '@kvorum/common';
 import type { LargeCommit } from '@kvorum/common/internal';
@@ -18,23 +18,23 @@ export interface Delivery {
   readonly largeCommits: readonly LargeCommit[] | undefined;
 }
 
-interface Held {
+interface Delayed {
   readonly from: Version;
   readonly changes: Change[];
   readonly commit: LargeCommit;
 }
 
-/** The bytes that the watchers of one client may still hold. */
-export interface HeldBudget {
+/** The bytes that the watchers of one client may still delay. */
+export interface DelayBudget {
   bytesLeft: number;
 }
 
-export class HeldChanges {
-  readonly #budget: HeldBudget;
-  readonly #groups = new Map<GroupId, Held>();
+export class DelayedChanges {
+  readonly #budget: DelayBudget;
+  readonly #groups = new Map<GroupId, Delayed>();
   #bytes = 0;
 
-  constructor(budget: HeldBudget) {
+  constructor(budget: DelayBudget) {
     this.#budget = budget;
   }
 
@@ -48,11 +48,11 @@ export class HeldChanges {
 
   /** Takes what has arrived, and returns what may be delivered now. */
   pass(group: GroupId, arrived: Delivery): Delivery {
-    const held = this.#groups.get(group);
-    if (held === undefined && arrived.largeCommits === undefined) return arrived;
-    const { from } = held ?? arrived;
-    const changes = held?.changes ?? [];
-    const largeCommits = [...(held ? [held.commit] : []), ...(arrived.largeCommits ?? [])];
+    const delayed = this.#groups.get(group);
+    if (delayed === undefined && arrived.largeCommits === undefined) return arrived;
+    const { from } = delayed ?? arrived;
+    const changes = delayed?.changes ?? [];
+    const largeCommits = [...(delayed ? [delayed.commit] : []), ...(arrived.largeCommits ?? [])];
     for (const change of arrived.changes) {
       changes.push(change);
       this.#charge(bytesOf(change));
@@ -60,8 +60,8 @@ export class HeldChanges {
     const commit = largeCommits.find(({ last }) => last > arrived.to);
     const pieceEnd = this.#budget.bytesLeft < 0 ? (changes.at(-1)?.revision ?? 0) - 1 : from;
     const to = commit === undefined ? arrived.to : Math.max(from, commit.first - 1, pieceEnd);
-    const firstHeld = changes.findIndex(({ revision }) => revision > to);
-    const ready = changes.splice(0, firstHeld < 0 ? changes.length : firstHeld);
+    const firstDelayed = changes.findIndex(({ revision }) => revision > to);
+    const ready = changes.splice(0, firstDelayed < 0 ? changes.length : firstDelayed);
     this.#release(ready);
     if (commit === undefined) this.#groups.delete(group);
     else this.#groups.set(group, { from: to, changes, commit });

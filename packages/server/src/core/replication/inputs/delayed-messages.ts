@@ -12,19 +12,19 @@ import type { ReplicaInput } from '../replication-protocol.ts';
 type Message = Extract<ReplicaInput, { type: 'message' }>;
 
 /**
- * The most messages that are held, per share (group-limits.ts). Further messages, and those beyond the group's memory,
- * are dropped, and the leader sends their entries again.
+ * The most messages that are delayed, per share (group-limits.ts). Further messages, and those beyond the group's
+ * memory, are dropped, and the leader sends their entries again.
  */
 const MESSAGES_MAX = 256;
 
-export class HeldMessages {
+export class DelayedMessages {
   isEmpty = true;
   readonly #messages: Message[] = [];
   #bytes = 0;
 
   add(message: Message, limits: GroupLimits): void {
     mark('follower-waits-for-reads');
-    if (this.#messages.length >= limits.share(MESSAGES_MAX) || this.#bytes >= limits.heldMessageBytesMax) return;
+    if (this.#messages.length >= limits.share(MESSAGES_MAX) || this.#bytes >= limits.delayedMessageBytesMax) return;
     this.#messages.push(message);
     this.isEmpty = false;
     this.#bytes += message.body.length;
