@@ -5,6 +5,7 @@
 import type { LogTypes } from '@kvorum/consensus';
 import { InvariantViolation } from '@kvorum/consensus';
 import type { LogState } from '../replication/applied-view.ts';
+import { AppliedView } from '../replication/applied-view.ts';
 import type { HostedReplica } from '../replication/hosted-replica.ts';
 import { LogReplica } from '../replication/log-replica.ts';
 import type { ProtocolTable, Replica, ReplicationProtocol } from '../replication/replication-protocol.ts';
@@ -45,7 +46,8 @@ function hosted(replica: Replica): HostedReplica {
     writeMessage: (writer, message) => replica.writeMessage(writer, message),
     heartbeat: () => replica.heartbeat(),
     describe: () => replica.describe(),
-    applied: stateOf(replica),
+    // A custom protocol may wrap a built-in replica, and pass its state on.
+    applied: replica.applied instanceof AppliedView ? replica.applied : stateOf(replica),
     log: replica.log ?? { decidedIndex: 0, compactedIndex: 0, logLength: 0, entries: () => [] },
     cuts: { onDurableLayout: nothing, loggedCounts: undefined, isWaiting: false, concerns: no, judge: nothing },
     decisions: { readIndex: undefined, expectPause: nothing, pause: nothing, hasUrgentRenewal: no },
