@@ -80,8 +80,7 @@ it('a rate limiter on three gateways is exact and shares commits', { timeout: 12
   expect(commits / calls).toBeLessThan(COMMITS_PER_CALL_MAX);
 });
 
-// faults.ci.test.ts runs `startHistories` through the same kills with even leaders.
-const rounds = completeOr(seedsUpTo(2 * ROUNDS), [2]).map((round) => ({
+const rounds = completeOr(seedsUpTo(2 * ROUNDS), [1, 2]).map((round) => ({
   round,
   mode: round % 2 === 1 ? 'even' : 'single',
 }));

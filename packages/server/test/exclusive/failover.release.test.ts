@@ -84,7 +84,7 @@ async function endureWithBank(cluster: Cluster, groups: number): Promise<void> {
   await run.progress();
   for (let round = 1; round <= ROUNDS; round += 1) {
     const leader = cluster.nodes.indexOf(await cluster.leaderOf(1));
-    for (const place of completeOr(PLACES, [leader])) await run.endure(killed(cluster, place));
+    for (const place of completeOr(PLACES, [leader, (leader + 1) % 3])) await run.endure(killed(cluster, place));
     await run.endure(noticed(paused(cluster, 2), cluster, 2, 0));
     await run.endure(oldestReplaced(cluster), []);
   }
