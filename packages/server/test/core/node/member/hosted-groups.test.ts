@@ -129,14 +129,14 @@ class Rig {
 
 const scripted = (name = METADATA_PROTOCOL): ScriptedProtocol => new ScriptedProtocol(name);
 
-describe("a member's parts", () => {
+describe("a member's components", () => {
   it.each([
     ['onHeartbeatRound', (rig: Rig) => rig.clock.advance(3 * defaultSettings.timings.heartbeatRoundMs)],
     ['stop', (rig: Rig) => rig.groups.stop()],
   ])('are all called equally often, if they have the hook %s', (hook, cause) => {
     const rig = new Rig(layoutOf(1, [1, 2, 3]), scripted().table);
-    const { parts } = rig.groups;
-    const spies = [...Object.entries(parts), ...Object.entries(parts.features)]
+    const { components } = rig.groups;
+    const spies = [...Object.entries(components), ...Object.entries(components.features)]
       .filter(([name, part]) => name !== 'loop' && typeof part?.[hook] === 'function')
       .map(([name, part]) => ({ name, spy: vi.spyOn(part, hook) }));
     cause(rig);
