@@ -11,7 +11,7 @@ import { retryIfHeldSync } from '@kvorum/client/held-files/internal';
 import { namesIn } from './subdirectories.ts';
 
 const PARTS = ['records', 'state', 'log'];
-const FILES = ['SCRUB', 'FORMAT.new', 'FORMAT'];
+const FILES = ['SCRUB', 'FORMAT.new', 'FORMAT', 'NEW'];
 const GIT_IGNORE = '.gitignore';
 
 /**
