@@ -155,6 +155,8 @@ export async function* backupOf(
   const settings = { ...given, elapsedMs: () => Math.floor(clock.monotonicMs() - startMs) };
   yield encodeBlock({ type: 'begin', clusterId: layout.clusterId, madeMs: clock.wallMs() });
   const settingsSection = beginSettingsSection(settings.readClusterSettings);
+  // This read overlaps the export, and is repeated afterwards if it fails.
+  const usesDatabase1 = settings.usesDatabase1().catch(() => undefined);
   const pages = new MissingPages();
   const { obstacle, ...totals } = yield* resumeAfterSplit(() => keySections(core, settings, pages));
   // In a per-partition backup, a renamed collection's link and pages can be of different moments.
@@ -164,7 +166,7 @@ export async function* backupOf(
   const { hasSeenRestore } = settings.restoreProbe;
   if (hasSeenRestore) yield encodeBlock({ type: 'group', group: DURING_RESTORE });
   const settingsWarning = yield* settingsSection;
-  if (await retryAsync(retries(settings), settings.usesDatabase1, settings.signal))
+  if ((await usesDatabase1) ?? (await retryAsync(retries(settings), settings.usesDatabase1, settings.signal)))
     yield encodeBlock({ type: 'group', group: REDIS_DATABASE_1 });
   const tokens = await retryAsync(retries(settings), readTokens, settings.signal);
   yield encodeBlock({ type: 'end', groups: totals.groups, keys: totals.keys, tokens, quotas: layout.quotas });
