@@ -86,7 +86,7 @@ describe('with 8 MiB of deleted values around two keys', () => {
       readOwnReplica: (_, waiter) => waiter.reply({ type: 'page', entries: [], count: 0, next: undefined, served }),
       flusher: { flushAll: (done) => done() },
       logStorage: { isFull: false },
-      replicas: new Map([[GROUP, { applied }]]),
+      replicas: new Map([[GROUP, { hasState: true, applied: { ...applied, splits: 0 } }]]),
     });
     const take = (body: ReplyBody): void => void replies.push(body);
     exports.start(
