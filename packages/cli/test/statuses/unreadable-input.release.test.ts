@@ -24,8 +24,25 @@ test.each(['restore', 'import'])(
     await handle.close();
     const prototype = Object.getPrototypeOf(handle) as FileHandle;
     const { read } = prototype;
+    // A restore refuses other calls, so only the reply to a write shows that keys are written.
+    const { core } = client.context();
+    const submit = core.submit.bind(core);
+    let hasWritten = false;
+    vi.spyOn(core, 'submit').mockImplementation((operation, timeoutMs, done, ...rest) => {
+      const noting = (...outcome) => {
+        hasWritten ||= operation.key?.length > 0 && !['get', 'scan'].includes(operation.type);
+        done(...outcome);
+      };
+      return submit(operation, timeoutMs, noting, ...rest);
+    });
     vi.spyOn(prototype, 'read').mockImplementation(async function (this: FileHandle, ...args) {
-      if ((await client.count()) > 0) throw systemError('EIO', 'read');
+      if (
+        await client.count().then(
+          (count) => count > 0,
+          () => hasWritten,
+        )
+      )
+        throw systemError('EIO', 'read');
       return read.apply(this, args);
     });
 
