@@ -27,6 +27,7 @@ export const EXPECTED_DIFFERENCES: readonly Difference[] = [
   ),
   ...replaced(
     'Arguments have no escapes, and get escapes only for a terminal.',
+    ['kvorum/test/process/import.release.test.ts', 'not found', 'data from etcd arrives byte for byte'],
     [
       'cli/test/commands.test.ts',
       'to deeply equal',
@@ -40,11 +41,11 @@ export const EXPECTED_DIFFERENCES: readonly Difference[] = [
     ],
     ['cli/test/script.ci.test.ts', 'to be', '-e takes several lines too'],
   ),
-  ...replaced('An import refuses the output of scan --json.', [
-    'cli/test/transfer/commands.ci.test.ts',
-    'to deeply equal',
-    'import reads scan --json, under a prefix',
-  ]),
+  ...replaced(
+    'An import refuses JSON output that lacks lifetimes.',
+    ['cli/test/transfer/commands.ci.test.ts', 'the output of', 'import reads get --json and mget --json'],
+    ['cli/test/transfer/commands.ci.test.ts', 'to deeply equal', 'import reads scan --json, under a prefix'],
+  ),
   ...replaced('The JSON codecs refuse an integer that JavaScript rounds.', [
     'client/test/buckets/bucket.test.ts',
     'JavaScript would write',
@@ -67,6 +68,11 @@ export const EXPECTED_DIFFERENCES: readonly Difference[] = [
   ]),
   ...replaced(
     'The redisUrl of a new store names database 1.',
+    [
+      'kvorum/test/process/open-containers.release.test.ts',
+      'total: 1',
+      'containers share a directory, and keep their Redis URLs when the one with the server dies',
+    ],
     [
       'kvorum/test/process/open-private.ci.test.ts',
       'to deeply equal',
@@ -161,4 +167,19 @@ export const EXPECTED_DIFFERENCES: readonly Difference[] = [
       'client.verify applies the options after a backup to its check and to the comparison of replicas',
     ],
   ),
+  ...removed('The internal context of a client no longer lists the partitions.', [
+    'client/test/indexes/covering-writes.ci.test.ts',
+    'dataGroups is not a function',
+    'a bucket in several partitions > leaves no mark and lists its entries, however it is written',
+    'a bucket in several partitions > covers the record of an unaware writer by a touch',
+    'a bucket in several partitions > refuses a value while its entry expires, and after it was deleted',
+    'a bucket in several partitions > updates a duplicate, which stays marked and keeps its value when the holder goes',
+    'a bucket in several partitions > marks one of two duplicates that are updated together and have no entry',
+    'a bucket in one partition > leaves no mark and lists its entries, however it is written',
+    'a bucket in one partition > covers the record of an unaware writer by a touch',
+    'a bucket in one partition > refuses a value while its entry expires, and after it was deleted',
+    'a bucket in one partition > updates a duplicate, which stays marked and keeps its value when the holder goes',
+    'a bucket in one partition > marks one of two duplicates that are updated together and have no entry',
+    'a bucket in several partitions > is cleared of the entries that an unaware writer has put',
+  ]),
 ];
