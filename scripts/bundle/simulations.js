@@ -15,7 +15,7 @@ export function bundleSimulations(dir) {
       input: {
         simulate: fromRoot('simulations/dist/main.js'),
         lab: fromRoot('simulations/dist/lab/main.js'),
-        levels: fromRoot('simulations/dist/levels/main.js'),
+        levels: fromRoot('simulations/dist/lab/levels/main.js'),
         playground: fromRoot('simulations/dist/playground/main.js'),
         worker: fromRoot('simulations/dist/cli/worker.js'),
       },

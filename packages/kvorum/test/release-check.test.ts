@@ -103,8 +103,8 @@ describe.runIf(existsSync(path.join(root, '.git')))('the rules cover what the te
       'packages/kvorum/test/install/installed-package.ts',
       'packages/kvorum/test/install/platforms/package-managers.release.test.ts',
       'packages/redis/test/exclusive/bad-machine/http-activity.ts',
-      'simulations/test/levels/example.test.ts',
-      'simulations/test/levels/run-levels-file.release.test.ts',
+      'simulations/test/lab/levels/example.test.ts',
+      'simulations/test/lab/levels/run-levels-file.release.test.ts',
       'test-support/servers/proxies.ts',
     ]);
   });

@@ -4,7 +4,7 @@
  */
 import type { Outcome } from '../cli/task.ts';
 import { emptyOutcome, performTask } from '../cli/task.ts';
-import { forbids, litmusLevels, litmusTests, surprises } from '../levels/litmus.ts';
+import { forbids, litmusLevels, litmusTests, surprises } from '../lab/levels/litmus.ts';
 import type { Story } from '../run/crash-points.ts';
 import { crashPointsOf, crashScenario, distinctPoints } from '../run/crash-points.ts';
 import { scenarios } from '../scenarios/index.ts';

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 const FOLDERS = [
   'packages/maelstrom',
   ...['lab', 'multi-paxos', 'raft', 'registers'].map((name) => `packages/consensus/*/${name}`),
-  ...['cli', 'lab', 'levels', 'playground', 'report', 'search'].map((name) => `simulations/*/${name}`),
+  ...['cli', 'lab', 'playground', 'report', 'search'].map((name) => `simulations/*/${name}`),
 ];
 /** The folders whose code those tests cover too. */
 const OTHER_SOURCES = ['packages/report', 'packages/server/*/lab'];

@@ -5,9 +5,9 @@
 import { encodeUtf8 } from '@kvorum/common';
 import type { Freshness } from '@kvorum/client/core';
 import { expect, it } from 'vitest';
-import { labWorld } from '../../src/lab/lab-world.ts';
-import type { SimulatedClient } from '../../src/world/clients.ts';
-import type { World } from '../../src/world/world.ts';
+import { labWorld } from '../../../src/lab/lab-world.ts';
+import type { SimulatedClient } from '../../../src/world/clients.ts';
+import type { World } from '../../../src/world/world.ts';
 
 const HOP_MS = 100;
 const GROUP = 1;

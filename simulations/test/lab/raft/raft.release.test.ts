@@ -2,9 +2,9 @@
 import { protocols } from '@kvorum/server/core';
 import { describe, expect, it } from 'vitest';
 import { completeOr, seedsUpTo } from '@kvorum/test-support/sample';
-import type { Scenario } from '../../src/run/run.ts';
-import { runScenario } from '../../src/run/run.ts';
-import { scenarios } from '../../src/scenarios/index.ts';
+import type { Scenario } from '../../../src/run/run.ts';
+import { runScenario } from '../../../src/run/run.ts';
+import { scenarios } from '../../../src/scenarios/index.ts';
 
 function onRaft(name: string): Scenario {
   const found = scenarios.find((candidate) => candidate.name === name);

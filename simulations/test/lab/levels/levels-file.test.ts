@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import type { LevelsFile } from '../../src/levels/levels-file.ts';
-import { readLevelsFile } from '../../src/levels/levels-file.ts';
+import type { LevelsFile } from '../../../src/lab/levels/levels-file.ts';
+import { readLevelsFile } from '../../../src/lab/levels/levels-file.ts';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-levels-file-'));
 const file = path.join(folder, 'levels.json');

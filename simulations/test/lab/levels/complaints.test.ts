@@ -1,8 +1,8 @@
 /** The check of a levels file can fail. Each history that breaks a level is paired with a similar one that does not. */
 import { expect, it } from 'vitest';
-import type { Final } from '../../src/checkers/index.ts';
-import type { LevelsCall } from '../../src/levels/complaints.ts';
-import { levelComplaints } from '../../src/levels/complaints.ts';
+import type { Final } from '../../../src/checkers/index.ts';
+import type { LevelsCall } from '../../../src/lab/levels/complaints.ts';
+import { levelComplaints } from '../../../src/lab/levels/complaints.ts';
 
 /** A read's revision is the version that it saw. */
 const call = (client: number, atMs: number, revision: number) => ({

@@ -4,8 +4,8 @@
  * the delay of every link.
  */
 import { fileURLToPath } from 'node:url';
-import { labTimes } from '../lab/lab-world.ts';
-import { RandomSource } from '../world/random-stream.ts';
+import { labTimes } from '../lab-world.ts';
+import { RandomSource } from '../../world/random-stream.ts';
 import { readLevelsFile } from './levels-file.ts';
 import { runLevelsFile } from './run-levels-file.ts';
 
@@ -60,7 +60,7 @@ const DELAYS_MS = [0, 0, 100];
 
 /** Returns the seeds, from `first` on, with which the clients saw the anomaly. */
 export function surprises(test: LitmusTest, level: LitmusLevel, first: number, seeds: number): number[] {
-  const path = fileURLToPath(new URL(`../../examples/levels/${test.file}.json`, import.meta.url));
+  const path = fileURLToPath(new URL(`../../../examples/levels/${test.file}.json`, import.meta.url));
   const file = { ...readLevelsFile(path), level };
   const servers = Array.from({ length: file.servers }, (_, server) => server);
   return Array.from({ length: seeds }, (_, place) => first + place).filter((seed) => {

@@ -2,16 +2,16 @@
 import { Command } from 'commander';
 import { marked } from '@kvorum/common';
 import type { Alignment } from '@kvorum/common/internal';
-import type { LevelRead } from '../checkers/index.ts';
-import { checkLevels } from '../checkers/index.ts';
-import { terminalOutput } from '../cli/console.ts';
-import { several } from '../cli/figures.ts';
-import { markdownTable } from '../cli/markdown-table.ts';
-import type { AskedLevel } from '../workload/level-load.ts';
-import { freshnessOf, LevelLoad } from '../workload/level-load.ts';
-import type { World } from '../world/world.ts';
-import { labWorld } from './lab-world.ts';
-import { readsPerSecond } from './processors.ts';
+import type { LevelRead } from '../../checkers/index.ts';
+import { checkLevels } from '../../checkers/index.ts';
+import { terminalOutput } from '../../cli/console.ts';
+import { several } from '../../cli/figures.ts';
+import { markdownTable } from '../../cli/markdown-table.ts';
+import type { AskedLevel } from '../../workload/level-load.ts';
+import { freshnessOf, LevelLoad } from '../../workload/level-load.ts';
+import type { World } from '../../world/world.ts';
+import { labWorld } from '../lab-world.ts';
+import { readsPerSecond } from '../processors.ts';
 
 const LEVELS: readonly AskedLevel[] = [
   'linearizable',

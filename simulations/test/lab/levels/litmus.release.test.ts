@@ -4,8 +4,8 @@
  */
 import { expect, it } from 'vitest';
 import { completeOr } from '@kvorum/test-support/sample';
-import type { LitmusLevel, LitmusTest } from '../../src/levels/litmus.ts';
-import { forbids, litmusLevels, litmusTests, surprises } from '../../src/levels/litmus.ts';
+import type { LitmusLevel, LitmusTest } from '../../../src/lab/levels/litmus.ts';
+import { forbids, litmusLevels, litmusTests, surprises } from '../../../src/lab/levels/litmus.ts';
 
 const SEEDS = completeOr(8, 1);
 const SEEDS_MAX = 200;

@@ -4,9 +4,9 @@
  */
 import { decodeUtf8, encodeUtf8, groupOfKey } from '@kvorum/common';
 import type { ClientCore, Freshness, Operation, OperationResult } from '@kvorum/client/core';
-import type { ProcessId } from '../world/network.ts';
-import type { RandomStream } from '../world/random-stream.ts';
-import type { World } from '../world/world.ts';
+import type { ProcessId } from '../../world/network.ts';
+import type { RandomStream } from '../../world/random-stream.ts';
+import type { World } from '../../world/world.ts';
 import type { LevelsCall } from './complaints.ts';
 import type { PlannedRequest } from './levels-file.ts';
 

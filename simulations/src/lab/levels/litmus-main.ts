@@ -3,9 +3,9 @@
  * anomaly occurs at a level that forbids it.
  */
 import { Command } from 'commander';
-import { terminalOutput } from '../cli/console.ts';
-import { positiveInteger } from '../cli/flag-values.ts';
-import { markdownTable } from '../cli/markdown-table.ts';
+import { terminalOutput } from '../../cli/console.ts';
+import { positiveInteger } from '../../cli/flag-values.ts';
+import { markdownTable } from '../../cli/markdown-table.ts';
 import { forbids, litmusLevels, litmusTests, surprises } from './litmus.ts';
 
 new Command('litmus')

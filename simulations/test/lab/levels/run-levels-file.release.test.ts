@@ -5,15 +5,15 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
 import { completeOr } from '@kvorum/test-support/sample';
-import type { Delay } from '../../src/lab/lab-world.ts';
-import { labTimes } from '../../src/lab/lab-world.ts';
-import { example, exampleText } from '../../src/levels/example.ts';
-import { readLevelsFile } from '../../src/levels/levels-file.ts';
-import { levelsText } from '../../src/levels/levels-text.ts';
-import type { LevelsRun } from '../../src/levels/run-levels-file.ts';
-import { runLevelsFile } from '../../src/levels/run-levels-file.ts';
+import type { Delay } from '../../../src/lab/lab-world.ts';
+import { labTimes } from '../../../src/lab/lab-world.ts';
+import { example, exampleText } from '../../../src/lab/levels/example.ts';
+import { readLevelsFile } from '../../../src/lab/levels/levels-file.ts';
+import { levelsText } from '../../../src/lab/levels/levels-text.ts';
+import type { LevelsRun } from '../../../src/lab/levels/run-levels-file.ts';
+import { runLevelsFile } from '../../../src/lab/levels/run-levels-file.ts';
 
-const examples = fileURLToPath(new URL('../../examples/levels', import.meta.url));
+const examples = fileURLToPath(new URL('../../../examples/levels', import.meta.url));
 const folder = mkdtempSync(path.join(tmpdir(), 'kvorum-levels-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 

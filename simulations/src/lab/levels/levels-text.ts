@@ -1,8 +1,8 @@
 /** Formats the run of a levels file as text. */
 import type { Alignment } from '@kvorum/common/internal';
 import { textTable } from '@kvorum/common/internal';
-import { milliseconds } from '../cli/figures.ts';
-import { wrap } from '../cli/wrap.ts';
+import { milliseconds } from '../../cli/figures.ts';
+import { wrap } from '../../cli/wrap.ts';
 import type { AnsweredRequest, LevelsRun } from './run-levels-file.ts';
 
 const head = ['client', 'server', 'start', 'request', 'result', 'version', 'latency'];

@@ -1,7 +1,7 @@
 /** Checks that the clients' history satisfies a consistency level, and that all servers end with the same values. */
 import type { GetCall, Observed, PutCall, Written } from '@kvorum/linearizability';
-import type { Final, LevelRead, LevelWrite } from '../checkers/index.ts';
-import { checkHistory, checkLevels, convergenceComplaints, sequentialComplaints } from '../checkers/index.ts';
+import type { Final, LevelRead, LevelWrite } from '../../checkers/index.ts';
+import { checkHistory, checkLevels, convergenceComplaints, sequentialComplaints } from '../../checkers/index.ts';
 
 /** An answered call, with its group's revision at that time. Times are in microseconds. */
 export type LevelsCall = { readonly group: number; readonly revision: number } & (
