@@ -53,7 +53,7 @@ const abdBugs = [
     scenario: 'registers-abd-power',
     edits: [
       {
-        at: 'AtomicRegisters.#onMessage',
+        at: 'AtomicRegisters.onMessage',
         find: "{ type: 'stored', operation: message.operation }, receipt)",
         replace: "{ type: 'stored', operation: message.operation })",
       },
@@ -65,7 +65,7 @@ const abdBugs = [
     scenario: 'registers-abd-power',
     edits: [
       {
-        at: 'AtomicRegisters.#onMessage',
+        at: 'AtomicRegisters.onMessage',
         find: "{ type: 'found', operation: message.operation, cell: told }, receipt)",
         replace: "{ type: 'found', operation: message.operation, cell: told })",
       },
@@ -76,7 +76,7 @@ const abdBugs = [
     wrong: 'A member stores whatever comes last, also over a value with a higher tag.',
     edits: [
       {
-        at: 'AtomicRegisters.#onMessage',
+        at: 'AtomicRegisters.onMessage',
         find: 'message.cell.tag > kept.cell.tag',
         replace: 'message.cell.tag !== kept.cell.tag',
       },
@@ -108,8 +108,8 @@ const paxosBugs = [
     edits: [
       {
         at: 'PaxosRegisters.#onPrepare',
-        find: 'isNew ? this.#cells.set(key, { ...cell, promised: ballot }) : receipt',
-        replace: '(isNew && this.#cells.set(key, { ...cell, promised: ballot }), 0)',
+        find: 'isNew ? this.cells.set(key, { ...cell, promised: ballot }) : receipt',
+        replace: '(isNew && this.cells.set(key, { ...cell, promised: ballot }), 0)',
       },
     ],
   },
@@ -275,9 +275,9 @@ const lastWriterWinsBugs = [
     wrong: 'A member keeps what it was sent last, not what was written last.',
     edits: [
       {
-        at: 'LastWriterWins.#onMessage',
-        find: 'message.cell.tag > this.#cells',
-        replace: 'message.cell.tag !== this.#cells',
+        at: 'LastWriterWins.onMessage',
+        find: 'message.cell.tag > this.cells',
+        replace: 'message.cell.tag !== this.cells',
       },
     ],
   },
@@ -294,16 +294,16 @@ const lastWriterWinsBugs = [
   {
     name: 'always-compared-with-the-same-member',
     wrong: 'A member compares what it has with the first of the others, and never with the rest.',
-    edits: [{ at: 'LastWriterWins.#take', find: 'this.#rounds += 1;', replace: '' }],
+    edits: [{ at: 'LastWriterWins.onHeartbeatRound', find: 'this.#rounds += 1;', replace: '' }],
   },
   {
     name: 'first-writer-wins',
     wrong: 'A member keeps what it was sent first.',
     edits: [
       {
-        at: 'LastWriterWins.#onMessage',
-        find: 'message.cell.tag > this.#cells.get(message.key).cell.tag',
-        replace: 'this.#cells.get(message.key).cell.tag === 0',
+        at: 'LastWriterWins.onMessage',
+        find: 'message.cell.tag > this.cells.get(message.key).cell.tag',
+        replace: 'this.cells.get(message.key).cell.tag === 0',
       },
     ],
   },
@@ -348,7 +348,7 @@ const broadcastBugs = [
   {
     name: 'broadcast-gap-not-noticed',
     wrong: 'A member believes that it has all writes of another one, though a message before the last one was lost.',
-    edits: [{ at: 'TotalOrderBroadcast.#onMessage', find: 'after <= member.clock', replace: 'true' }],
+    edits: [{ at: 'TotalOrderBroadcast.onMessage', find: 'after <= member.clock', replace: 'true' }],
   },
   {
     name: 'broadcast-in-order-of-arrival',
@@ -359,7 +359,7 @@ const broadcastBugs = [
     name: 'broadcast-write-answered-without-its-place',
     wrong: 'A write is answered at once, and its client reads what was there before it.',
     scenario: 'registers-broadcast-local-reads',
-    edits: [{ at: 'TotalOrderBroadcast.#serve', find: 'until: tag', replace: 'until: 0' }],
+    edits: [{ at: 'TotalOrderBroadcast.serve', find: 'until: tag', replace: 'until: 0' }],
   },
 ];
 

@@ -16,19 +16,10 @@
 import type { NodeId } from '@kvorum/common';
 import { invariant } from '@kvorum/common/internal';
 import { majorityOf } from '../../quorum.ts';
-import { Cells } from '../registers/cells.ts';
-import { Mailbox } from '../registers/mailbox.ts';
+import { RegisterMember, UNSEEN } from '../registers/register-member.ts';
 import type { Reserved } from '../registers/timestamp.ts';
 import { reservedCodec, ReservingClock } from '../registers/timestamp.ts';
-import type {
-  RegisterCodec,
-  RegisterEffects,
-  RegisterInput,
-  RegisterOperation,
-  RegisterOptions,
-  RegisterOutcome,
-  ReplicatedRegisters,
-} from '../replicated-registers.ts';
+import type { RegisterCodec, RegisterOperation, RegisterOptions, RegisterOutcome } from '../replicated-registers.ts';
 import type { Cell, Message } from './messages.ts';
 import { emptyCell, readCell, readMessage, writeCell, writeMessage } from './messages.ts';
 
@@ -61,57 +52,25 @@ interface Running {
 /** The size of each incarnation's range of operation numbers, so that none is reused after a restart. */
 const OPERATIONS_PER_INCARNATION = 2 ** 28;
 
-export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
-  readonly #options: RegisterOptions<AbdTypes>;
+export class AtomicRegisters extends RegisterMember<AbdTypes> {
   readonly #fastReads: boolean;
   readonly #majority: number;
-  readonly #cells: Cells<AbdTypes>;
-  readonly #mailbox: Mailbox<Message>;
   readonly #clock: ReservingClock;
   readonly #running = new Map<number, Running>();
-  readonly #outcomes: RegisterOutcome[] = [];
   #lastOperation: number;
 
   constructor(options: RegisterOptions<AbdTypes>, { fastReads }: { readonly fastReads: boolean }) {
+    super(options, emptyCell);
     const { self, members, incarnation, recovered } = options;
-    this.#options = options;
     this.#fastReads = fastReads;
     this.#majority = majorityOf(members.length);
-    this.#cells = new Cells(emptyCell, recovered?.cells ?? []);
-    this.#mailbox = new Mailbox(self, (from, message) => this.#onMessage(from, message));
-    this.#clock = new ReservingClock(self, recovered?.hardState, (reserved) => this.#cells.setHardState(reserved));
+    this.#clock = new ReservingClock(self, recovered?.hardState, (reserved) => this.cells.setHardState(reserved));
     this.#lastOperation = incarnation * OPERATIONS_PER_INCARNATION;
-  }
-
-  get keys(): number {
-    return this.#cells.size;
-  }
-
-  step(inputs: readonly RegisterInput<AbdTypes>[]): RegisterEffects<AbdTypes> {
-    for (const input of inputs) this.#take(input);
-    return { persist: this.#cells.takePersist(), ...this.#mailbox.take(), outcomes: this.#outcomes.splice(0) };
-  }
-
-  #take(input: RegisterInput<AbdTypes>): void {
-    switch (input.type) {
-      case 'operation':
-        this.#start(input.ticket, input.operation);
-        return;
-      case 'message':
-        if (this.#options.members.includes(input.from)) this.#onMessage(input.from, input.message);
-        return;
-      case 'persisted':
-        this.#mailbox.onPersisted(input.receipt);
-        return;
-      case 'heartbeat-round':
-        for (const running of this.#running.values()) this.#repeat(running);
-        return;
-    }
   }
 
   // ---- as the member that serves an operation ----
 
-  #start(ticket: number, operation: RegisterOperation): void {
+  protected serve(ticket: number, operation: RegisterOperation): void {
     invariant(operation.kind !== 'change', 'an atomic register cannot compare and write in one');
     this.#lastOperation += 1;
     const running: Running = {
@@ -121,7 +80,7 @@ export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
       answered: new Map(),
       store: undefined,
       result: undefined,
-      roundsLeft: this.#options.limits.forwardRoundsMax,
+      roundsLeft: this.options.limits.forwardRoundsMax,
     };
     this.#running.set(running.number, running);
     this.#ask(running);
@@ -136,9 +95,13 @@ export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
         : { type: 'store', operation: number, key, cell: store };
     // A tag is sent only once its reservation is on disk. Otherwise this member could issue it again after a restart.
     const receipt = store === undefined ? 0 : this.#clock.receipt;
-    for (const member of this.#options.members) {
-      if (!answered.has(member)) this.#mailbox.send(member, message, receipt);
+    for (const member of this.options.members) {
+      if (!answered.has(member)) this.mailbox.send(member, message, receipt);
     }
+  }
+
+  protected onHeartbeatRound(): void {
+    for (const running of this.#running.values()) this.#repeat(running);
   }
 
   /** Retransmits once per heartbeat round. The operation times out only if it cannot have taken effect. */
@@ -166,7 +129,7 @@ export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
    */
   #write(running: Running): void {
     const tag = this.#clock.next();
-    const { next, result } = running.operation.apply(undefined, tag);
+    const { next, result } = running.operation.apply(UNSEEN, tag);
     this.#store(running, { tag, value: next?.value }, result);
   }
 
@@ -197,25 +160,25 @@ export class AtomicRegisters implements ReplicatedRegisters<AbdTypes> {
 
   #end(running: Running, outcome: RegisterOutcome): void {
     this.#running.delete(running.number);
-    this.#outcomes.push(outcome);
+    this.outcomes.push(outcome);
   }
 
   // ---- as a member that answers requests ----
 
-  #onMessage(from: NodeId, message: Message): void {
+  protected onMessage(from: NodeId, message: Message): void {
     switch (message.type) {
       case 'query': {
-        const { cell, receipt } = this.#cells.get(message.key);
+        const { cell, receipt } = this.cells.get(message.key);
         const told = message.tagOnly ? { tag: cell.tag, value: undefined } : cell;
-        this.#mailbox.send(from, { type: 'found', operation: message.operation, cell: told }, receipt);
+        this.mailbox.send(from, { type: 'found', operation: message.operation, cell: told }, receipt);
         return;
       }
       case 'store': {
         if (!this.#clock.see(message.cell.tag)) return;
-        const kept = this.#cells.get(message.key);
+        const kept = this.cells.get(message.key);
         const isNewer = message.cell.tag > kept.cell.tag;
-        const receipt = isNewer ? this.#cells.set(message.key, message.cell) : kept.receipt;
-        this.#mailbox.send(from, { type: 'stored', operation: message.operation }, receipt);
+        const receipt = isNewer ? this.cells.set(message.key, message.cell) : kept.receipt;
+        this.mailbox.send(from, { type: 'stored', operation: message.operation }, receipt);
         return;
       }
       case 'found':

@@ -17,18 +17,10 @@
  */
 import type { NodeId } from '@kvorum/common';
 import { invariant } from '@kvorum/common/internal';
-import { Cells } from '../registers/cells.ts';
-import { Mailbox } from '../registers/mailbox.ts';
+import { RegisterMember, UNSEEN } from '../registers/register-member.ts';
 import type { Timestamp } from '../registers/timestamp.ts';
 import { nodeOf, ReservingClock } from '../registers/timestamp.ts';
-import type {
-  RegisterCodec,
-  RegisterEffects,
-  RegisterInput,
-  RegisterOptions,
-  RegisterOutcome,
-  ReplicatedRegisters,
-} from '../replicated-registers.ts';
+import type { RegisterCodec, RegisterOperation, RegisterOptions } from '../replicated-registers.ts';
 import type { Cell, HardState, Message, Write } from './messages.ts';
 import {
   emptyCell,
@@ -78,17 +70,13 @@ interface Waiting {
   roundsLeft: number;
 }
 
-export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> {
-  readonly #options: RegisterOptions<BroadcastTypes>;
+export class TotalOrderBroadcast extends RegisterMember<BroadcastTypes> {
   readonly #asksForReads: boolean;
-  readonly #cells: Cells<BroadcastTypes>;
-  readonly #mailbox: Mailbox<Message>;
   readonly #clock: ReservingClock;
   readonly #members: ReadonlyMap<NodeId, Member>;
   /** The undelivered writes, in timestamp order. */
   #pending: KeyedWrite[] = [];
   #waiting: Waiting[] = [];
-  readonly #outcomes: RegisterOutcome[] = [];
   #counter = 0;
   /** The receipt of the disk write that covers all writes received so far. */
   #receipt = 0;
@@ -103,11 +91,9 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
   #asks = false;
 
   constructor(options: RegisterOptions<BroadcastTypes>, { asksForReads }: { readonly asksForReads: boolean }) {
+    super(options, emptyCell);
     const { self, members, recovered } = options;
-    this.#options = options;
     this.#asksForReads = asksForReads;
-    this.#cells = new Cells(emptyCell, recovered?.cells ?? []);
-    this.#mailbox = new Mailbox(self, (from, message) => this.#onMessage(from, message));
     this.#members = new Map(
       members.map((id) => {
         const stored = recovered?.hardState.stored.get(id) ?? 0;
@@ -118,51 +104,27 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
       this.#counter = counter;
       return this.#keepHardState();
     });
-    for (const [key, { pending }] of this.#cells.entries()) {
+    for (const [key, { pending }] of this.cells.entries()) {
       for (const write of pending) this.#insert({ key, ...write });
     }
     this.#started = this.#clock.next();
   }
 
-  get keys(): number {
-    return this.#cells.size;
-  }
-
-  step(inputs: readonly RegisterInput<BroadcastTypes>[]): RegisterEffects<BroadcastTypes> {
-    for (const input of inputs) this.#take(input);
+  protected override endStep(): void {
     for (const [id, member] of this.#members) if (this.#asks || this.#askedBy.has(id)) this.#tell(id, member);
     this.#asks = false;
     this.#askedBy.clear();
     this.#deliver();
-    return { persist: this.#cells.takePersist(), ...this.#mailbox.take(), outcomes: this.#outcomes.splice(0) };
   }
 
-  #take(input: RegisterInput<BroadcastTypes>): void {
-    switch (input.type) {
-      case 'operation':
-        this.#serve(input);
-        return;
-      case 'message':
-        this.#onMessage(input.from, input.message);
-        return;
-      case 'persisted':
-        this.#mailbox.onPersisted(input.receipt);
-        return;
-      case 'heartbeat-round':
-        this.#onHeartbeatRound();
-        return;
-    }
-  }
-
-  #serve(input: Extract<RegisterInput<BroadcastTypes>, { type: 'operation' }>): void {
-    const { ticket } = input;
-    const { key, kind } = input.operation;
+  protected serve(ticket: number, operation: RegisterOperation): void {
+    const { key, kind } = operation;
     invariant(kind !== 'change', 'a write has its place only after it was made');
-    const common = { ticket, roundsLeft: this.#options.limits.forwardRoundsMax };
+    const common = { ticket, roundsLeft: this.options.limits.forwardRoundsMax };
     if (kind === 'read') {
       const result = (): unknown => {
-        const { tag, value } = this.#cells.get(key).cell.delivered;
-        return input.operation.apply(value && { version: tag, value }, tag).result;
+        const { tag, value } = this.cells.get(key).cell.delivered;
+        return operation.apply(value && { version: tag, value }, tag).result;
       };
       const until = this.#asksForReads ? this.#clock.next() : this.#started;
       this.#waiting.push({ ...common, until, isRead: true, result });
@@ -170,7 +132,7 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
       return;
     }
     const tag = this.#clock.next();
-    const { next, result } = input.operation.apply(undefined, tag);
+    const { next, result } = operation.apply(UNSEEN, tag);
     this.#keep({ key, tag, value: next?.value });
     this.#waiting.push({ ...common, until: tag, isRead: false, result: () => result });
     this.#asks = true;
@@ -180,32 +142,32 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
    * Retransmits, and times out reads. Messages get lost, and members may be down or idle. So whatever has waited for a
    * whole round asks all members for their clocks.
    */
-  #onHeartbeatRound(): void {
+  protected onHeartbeatRound(): void {
     for (const member of this.#members.values()) member.sent = member.acknowledged;
     for (const waiting of this.#waiting) waiting.roundsLeft -= 1;
     // Only reads time out: other members may have delivered a write already.
     const refused = this.#waiting.filter(({ isRead, roundsLeft }) => isRead && roundsLeft <= 0);
     this.#waiting = this.#waiting.filter((waiting) => !refused.includes(waiting));
-    this.#outcomes.push(...refused.map(({ ticket }) => ({ ticket, refusal: 'no-quorum' }) as const));
+    this.outcomes.push(...refused.map(({ ticket }) => ({ ticket, refusal: 'no-quorum' }) as const));
     const oldest = Math.min(this.#pending[0]?.tag ?? Infinity, this.#waiting[0]?.until ?? Infinity);
     this.#asks ||= oldest <= this.#clockAtRound;
     this.#clockAtRound = this.#clock.next();
   }
 
   #tell(to: NodeId, member: Member): void {
-    const { self } = this.#options;
+    const { self } = this.options;
     const writes = this.#pending.filter(({ tag }) => nodeOf(tag) === self && tag > member.sent);
     const clock = this.#clock.next();
     const message = { after: member.sent, writes, clock, stored: member.stored, asks: this.#asks && to !== self };
     member.sent = clock;
-    this.#mailbox.send(to, message, Math.max(this.#receipt, this.#clock.receipt));
+    this.mailbox.send(to, message, Math.max(this.#receipt, this.#clock.receipt));
   }
 
-  #onMessage(from: NodeId, { after, writes, clock, stored, asks }: Message): void {
+  protected onMessage(from: NodeId, { after, writes, clock, stored, asks }: Message): void {
     const member = this.#members.get(from);
     // A write that is later than its sender's clock could never be delivered in order.
     if (member === undefined || writes.some(({ tag }) => tag > clock) || !this.#clock.see(clock)) return;
-    if (from === this.#options.self) {
+    if (from === this.options.self) {
       member.clock = Math.max(member.clock, clock);
       member.acknowledged = member.clock;
       return;
@@ -226,15 +188,15 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
 
   #keepHardState(): number {
     const stored = new Map([...this.#members].map(([id, member]) => [id, member.stored]));
-    return this.#cells.setHardState({ counter: this.#counter, stored });
+    return this.cells.setHardState({ counter: this.#counter, stored });
   }
 
   #keep(write: KeyedWrite): void {
     const { key, tag, value } = write;
     this.#insert(write);
-    const { cell } = this.#cells.get(key);
+    const { cell } = this.cells.get(key);
     const pending = [...cell.pending, { tag, value }].sort(byTag);
-    this.#receipt = this.#cells.set(key, { ...cell, pending });
+    this.#receipt = this.cells.set(key, { ...cell, pending });
   }
 
   #insert(write: KeyedWrite): void {
@@ -249,7 +211,7 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
   #settled(): Timestamp {
     const members = [...this.#members.values()];
     const acknowledged = Math.min(...members.map((member) => member.acknowledged));
-    const { self } = this.#options;
+    const { self } = this.options;
     const open = this.#pending.find(({ tag }) => nodeOf(tag) === self && tag > acknowledged);
     return Math.min(...members.map((member) => member.clock), open === undefined ? Infinity : open.tag - 1);
   }
@@ -258,13 +220,13 @@ export class TotalOrderBroadcast implements ReplicatedRegisters<BroadcastTypes> 
     const settled = this.#settled();
     const later = this.#pending.findIndex(({ tag }) => tag > settled);
     for (const { key, tag, value } of this.#pending.splice(0, later < 0 ? Infinity : later)) {
-      const pending = this.#cells.get(key).cell.pending.filter((write) => write.tag > tag);
-      this.#cells.set(key, { delivered: { tag, value }, pending });
+      const pending = this.cells.get(key).cell.pending.filter((write) => write.tag > tag);
+      this.cells.set(key, { delivered: { tag, value }, pending });
     }
     const ended = this.#waiting.filter(({ until }) => until <= settled);
     if (ended.length === 0) return;
     this.#waiting = this.#waiting.filter(({ until }) => until > settled);
-    this.#outcomes.push(...ended.map(({ ticket, result }) => ({ ticket, result: result() })));
+    this.outcomes.push(...ended.map(({ ticket, result }) => ({ ticket, result: result() })));
   }
 }
 

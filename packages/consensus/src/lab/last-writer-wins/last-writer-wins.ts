@@ -16,19 +16,10 @@ import { FRAME_BYTES_MAX, murmur3, readKind, Writer as Bytes } from '@kvorum/com
 import type { Cell } from '../abd/messages.ts';
 import { emptyCell, readCell, writeCell } from '../abd/messages.ts';
 import { invariant } from '@kvorum/common/internal';
-import { Cells } from '../registers/cells.ts';
-import { Mailbox } from '../registers/mailbox.ts';
+import { RegisterMember, UNSEEN } from '../registers/register-member.ts';
 import type { Reserved } from '../registers/timestamp.ts';
 import { reservedCodec, ReservingClock } from '../registers/timestamp.ts';
-import type {
-  RegisterCodec,
-  RegisterEffects,
-  RegisterInput,
-  RegisterOperation,
-  RegisterOptions,
-  RegisterOutcome,
-  ReplicatedRegisters,
-} from '../replicated-registers.ts';
+import type { RegisterCodec, RegisterOperation, RegisterOptions, RegisterOutcome } from '../replicated-registers.ts';
 
 export type LastWriterWinsMessage =
   /** Asks the receiver to store the cell, unless it has a later one. */
@@ -62,19 +53,13 @@ export const lastWriterWinsCodec: RegisterCodec<LastWriterWinsTypes> = {
   readCell,
 };
 
-/** The previous value that a write is given, since it reads none. */
-const UNSEEN = undefined;
-
 interface Written {
   readonly receipt: number;
   readonly outcome: RegisterOutcome;
 }
 
-export class LastWriterWins implements ReplicatedRegisters<LastWriterWinsTypes> {
+export class LastWriterWins extends RegisterMember<LastWriterWinsTypes> {
   readonly #others: readonly NodeId[];
-  readonly #repairBytesMax: number;
-  readonly #cells: Cells<LastWriterWinsTypes>;
-  readonly #mailbox: Mailbox<LastWriterWinsMessage>;
   readonly #clock: ReservingClock;
   /**
    * For each bucket, the sum of the hashes of its keys and their tags. A sum does not depend on the order of arrival.
@@ -82,60 +67,36 @@ export class LastWriterWins implements ReplicatedRegisters<LastWriterWinsTypes> 
   readonly #hashes = new Array<number>(PARTS).fill(0);
   /** Writes of clients that are not on disk yet. */
   #written: Written[] = [];
-  readonly #outcomes: RegisterOutcome[] = [];
   #rounds = 0;
 
-  constructor({ self, members, limits, recovered }: RegisterOptions<LastWriterWinsTypes>) {
+  constructor(options: RegisterOptions<LastWriterWinsTypes>) {
+    super(options, emptyCell);
+    const { self, members, recovered } = options;
     this.#others = members.filter((member) => member !== self);
-    this.#repairBytesMax = limits.repairBytesMax;
-    this.#cells = new Cells(emptyCell, recovered?.cells ?? []);
-    this.#mailbox = new Mailbox(self, (from, message) => this.#onMessage(from, message));
-    this.#clock = new ReservingClock(self, recovered?.hardState, (reserved) => this.#cells.setHardState(reserved));
-    for (const [key, cell] of this.#cells.entries()) {
+    this.#clock = new ReservingClock(self, recovered?.hardState, (reserved) => this.cells.setHardState(reserved));
+    for (const [key, cell] of this.cells.entries()) {
       this.#clock.see(cell.tag);
       this.#count(key, cell, 1);
     }
   }
 
-  get keys(): number {
-    return this.#cells.size;
+  protected override onPersisted(receipt: number): void {
+    this.outcomes.push(...this.#written.filter((one) => one.receipt <= receipt).map(({ outcome }) => outcome));
+    this.#written = this.#written.filter((one) => one.receipt > receipt);
   }
 
-  step(inputs: readonly RegisterInput<LastWriterWinsTypes>[]): RegisterEffects<LastWriterWinsTypes> {
-    for (const input of inputs) this.#take(input);
-    return { persist: this.#cells.takePersist(), ...this.#mailbox.take(), outcomes: this.#outcomes.splice(0) };
+  protected onHeartbeatRound(): void {
+    const other = this.#others[this.#rounds % this.#others.length];
+    this.#rounds += 1;
+    if (other !== undefined) this.mailbox.send(other, { type: 'compare', hashes: [...this.#hashes] });
   }
 
-  #take(input: RegisterInput<LastWriterWinsTypes>): void {
-    switch (input.type) {
-      case 'operation':
-        this.#serve(input.ticket, input.operation);
-        return;
-      case 'message':
-        if (this.#others.includes(input.from)) this.#onMessage(input.from, input.message);
-        return;
-      case 'persisted':
-        this.#mailbox.onPersisted(input.receipt);
-        this.#outcomes.push(
-          ...this.#written.filter((one) => one.receipt <= input.receipt).map(({ outcome }) => outcome),
-        );
-        this.#written = this.#written.filter((one) => one.receipt > input.receipt);
-        return;
-      case 'heartbeat-round': {
-        const other = this.#others[this.#rounds % this.#others.length];
-        this.#rounds += 1;
-        if (other !== undefined) this.#mailbox.send(other, { type: 'compare', hashes: [...this.#hashes] });
-        return;
-      }
-    }
-  }
-
-  #serve(ticket: number, operation: RegisterOperation): void {
+  protected serve(ticket: number, operation: RegisterOperation): void {
     const { key, kind } = operation;
     invariant(kind !== 'change', 'two members may change a value at the same time, and one change is lost');
     if (kind === 'read') {
-      const { tag, value } = this.#cells.get(key).cell;
-      this.#outcomes.push({ ticket, result: operation.apply(value && { version: tag, value }, tag).result });
+      const { tag, value } = this.cells.get(key).cell;
+      this.outcomes.push({ ticket, result: operation.apply(value && { version: tag, value }, tag).result });
       return;
     }
     const tag = this.#clock.next();
@@ -143,12 +104,12 @@ export class LastWriterWins implements ReplicatedRegisters<LastWriterWinsTypes> 
     const cell = { tag, value: next?.value };
     const receipt = this.#keep(key, cell);
     this.#written.push({ receipt, outcome: { ticket, result } });
-    for (const other of this.#others) this.#mailbox.send(other, { type: 'store', key, cell }, receipt);
+    for (const other of this.#others) this.mailbox.send(other, { type: 'store', key, cell }, receipt);
   }
 
-  #onMessage(from: NodeId, message: LastWriterWinsMessage): void {
+  protected onMessage(from: NodeId, message: LastWriterWinsMessage): void {
     if (message.type === 'compare') this.#sendWhatDiffers(from, message.hashes);
-    else if (this.#clock.see(message.cell.tag) && message.cell.tag > this.#cells.get(message.key).cell.tag) {
+    else if (this.#clock.see(message.cell.tag) && message.cell.tag > this.cells.get(message.key).cell.tag) {
       this.#keep(message.key, message.cell);
     }
   }
@@ -157,20 +118,20 @@ export class LastWriterWins implements ReplicatedRegisters<LastWriterWinsTypes> 
   #sendWhatDiffers(to: NodeId, hashes: readonly number[]): void {
     let bytes = 0;
     if (this.#hashes.every((hash, part) => hash === hashes[part])) return;
-    for (const [key, cell] of this.#cells.entries()) {
+    for (const [key, cell] of this.cells.entries()) {
       const part = partOf(key);
       if (this.#hashes[part] === hashes[part]) continue;
-      this.#mailbox.send(to, { type: 'store', key, cell }, this.#cells.get(key).receipt);
+      this.mailbox.send(to, { type: 'store', key, cell }, this.cells.get(key).receipt);
       bytes += key.length + (cell.value?.length ?? 0);
-      if (bytes > this.#repairBytesMax) return;
+      if (bytes > this.options.limits.repairBytesMax) return;
     }
   }
 
   #keep(key: Uint8Array, cell: Cell): number {
-    const { cell: before } = this.#cells.get(key);
+    const { cell: before } = this.cells.get(key);
     if (before.tag > 0) this.#count(key, before, -1);
     this.#count(key, cell, 1);
-    return this.#cells.set(key, cell);
+    return this.cells.set(key, cell);
   }
 
   #count(key: Uint8Array, { tag }: Cell, sign: 1 | -1): void {

@@ -15,17 +15,9 @@
  */
 import type { NodeId } from '@kvorum/common';
 import { bytesToMapKey } from '@kvorum/common';
-import { Cells } from '../registers/cells.ts';
-import { Mailbox } from '../registers/mailbox.ts';
+import { RegisterMember } from '../registers/register-member.ts';
 import { isNear, reservedCodec, ReservingClock } from '../registers/timestamp.ts';
-import type {
-  RegisterCodec,
-  RegisterEffects,
-  RegisterInput,
-  RegisterOptions,
-  RegisterOutcome,
-  ReplicatedRegisters,
-} from '../replicated-registers.ts';
+import type { RegisterCodec, RegisterOperation, RegisterOptions } from '../replicated-registers.ts';
 import type { Recovery } from './collisions.ts';
 import { Collisions } from './collisions.ts';
 import type { Cell, Message, PaxosRegisterTypes, Round, State } from './messages.ts';
@@ -45,28 +37,22 @@ export const paxosRegisterCodec: RegisterCodec<PaxosRegisterTypes> = {
 /** The size of each incarnation's range of phase numbers, so that none is reused after a restart. */
 const PHASES_PER_INCARNATION = 2 ** 28;
 
-export class PaxosRegisters implements ReplicatedRegisters<PaxosRegisterTypes> {
-  readonly #options: RegisterOptions<PaxosRegisterTypes>;
-  readonly #cells: Cells<PaxosRegisterTypes>;
-  readonly #mailbox: Mailbox<Message>;
+export class PaxosRegisters extends RegisterMember<PaxosRegisterTypes> {
   readonly #clock: ReservingClock;
   readonly #collisions: Collisions;
   readonly #host: ProposerHost;
   readonly #proposers = new Map<string, Proposer>();
   /** The active proposers, by the number of their current phase. */
   readonly #underWay = new Map<number, Proposer>();
-  readonly #outcomes: RegisterOutcome[] = [];
   #reached = 0;
   #slowRoundsLeft = 0;
   #lastPhase: number;
 
   constructor(options: RegisterOptions<PaxosRegisterTypes>, successor: Successor, recovery: Recovery = 'coordinated') {
+    super(options, emptyCell);
     const { self, members, incarnation, limits, recovered } = options;
-    this.#options = options;
-    this.#cells = new Cells(emptyCell, recovered?.cells ?? []);
-    this.#mailbox = new Mailbox(self, (from, message) => this.#onMessage(from, message));
-    this.#collisions = new Collisions(options, recovery, this.#cells, this.#mailbox);
-    this.#clock = new ReservingClock(self, recovered?.hardState, (reserved) => this.#cells.setHardState(reserved));
+    this.#collisions = new Collisions(options, recovery, this.cells, this.mailbox);
+    this.#clock = new ReservingClock(self, recovered?.hardState, (reserved) => this.cells.setHardState(reserved));
     this.#lastPhase = incarnation * PHASES_PER_INCARNATION;
     this.#host = {
       self,
@@ -76,7 +62,7 @@ export class PaxosRegisters implements ReplicatedRegisters<PaxosRegisterTypes> {
       reached: () => this.#reached,
       mayBeFast: () => this.#slowRoundsLeft === 0 && this.#reached >= fastQuorumOf(members.length),
       onFastRoundLate: () => (this.#slowRoundsLeft = limits.fastRoundPauseRounds),
-      cell: (key) => this.#cells.get(key).cell,
+      cell: (key) => this.cells.get(key).cell,
       nextPhase: (proposer, before) => {
         this.#underWay.delete(before);
         this.#lastPhase += 1;
@@ -87,54 +73,36 @@ export class PaxosRegisters implements ReplicatedRegisters<PaxosRegisterTypes> {
         this.#underWay.delete(before);
         if (!proposer.mayGoOn) this.#proposers.delete(bytesToMapKey(proposer.key));
       },
-      send: (to, message, receipt) => this.#mailbox.send(to, message, receipt),
-      finish: (ticket, result) => void this.#outcomes.push({ ticket, result }),
-      refuse: (ticket) => void this.#outcomes.push({ ticket, refusal: 'no-quorum' }),
+      send: (to, message, receipt) => this.mailbox.send(to, message, receipt),
+      finish: (ticket, result) => void this.outcomes.push({ ticket, result }),
+      refuse: (ticket) => void this.outcomes.push({ ticket, refusal: 'no-quorum' }),
     };
   }
 
-  get keys(): number {
-    return this.#cells.size;
+  protected serve(ticket: number, operation: RegisterOperation): void {
+    this.#proposerOf(operation.key).add({ ticket, operation });
   }
 
-  step(inputs: readonly RegisterInput<PaxosRegisterTypes>[]): RegisterEffects<PaxosRegisterTypes> {
-    for (const input of inputs) this.#take(input);
-    return { persist: this.#cells.takePersist(), ...this.#mailbox.take(), outcomes: this.#outcomes.splice(0) };
-  }
-
-  #take(input: RegisterInput<PaxosRegisterTypes>): void {
-    switch (input.type) {
-      case 'operation':
-        this.#proposerOf(input.operation.key).add(input);
-        return;
-      case 'message':
-        if (this.#options.members.includes(input.from)) this.#onMessage(input.from, input.message);
-        return;
-      case 'persisted':
-        this.#mailbox.onPersisted(input.receipt);
-        return;
-      case 'heartbeat-round':
-        this.#reached = input.reached;
-        this.#slowRoundsLeft = Math.max(0, this.#slowRoundsLeft - 1);
-        for (const proposer of [...this.#underWay.values()]) proposer.onHeartbeatRound();
-        return;
-    }
+  protected onHeartbeatRound(reached: number): void {
+    this.#reached = reached;
+    this.#slowRoundsLeft = Math.max(0, this.#slowRoundsLeft - 1);
+    for (const proposer of [...this.#underWay.values()]) proposer.onHeartbeatRound();
   }
 
   #proposerOf(key: Uint8Array): Proposer {
     const name = bytesToMapKey(key);
     let proposer = this.#proposers.get(name);
     if (proposer === undefined) {
-      proposer = new Proposer(key, this.#host, this.#options.limits.forwardRoundsMax);
+      proposer = new Proposer(key, this.#host, this.options.limits.forwardRoundsMax);
       this.#proposers.set(name, proposer);
     }
     return proposer;
   }
 
-  #onMessage(from: NodeId, message: Message): void {
+  protected onMessage(from: NodeId, message: Message): void {
     switch (message.type) {
       case 'query': {
-        const { cell, receipt } = this.#cells.get(message.key);
+        const { cell, receipt } = this.cells.get(message.key);
         this.#tell(from, message.phase, cell, receipt);
         return;
       }
@@ -172,7 +140,7 @@ export class PaxosRegisters implements ReplicatedRegisters<PaxosRegisterTypes> {
    * could exhaust the range.
    */
   #see(key: Uint8Array, { ballot, step }: Round, { version, changes }: State): boolean {
-    const { accepted, state } = this.#cells.get(key).cell;
+    const { accepted, state } = this.cells.get(key).cell;
     return (
       isNear(step, accepted.step) && isNear(version, state.version) && this.#clock.see(Math.max(ballot, ...changes))
     );
@@ -182,32 +150,32 @@ export class PaxosRegisters implements ReplicatedRegisters<PaxosRegisterTypes> {
 
   #onPrepare(from: NodeId, { phase, key, ballot }: Extract<Message, { type: 'prepare' }>): void {
     if (!this.#clock.see(ballot)) return;
-    const { cell, receipt } = this.#cells.get(key);
+    const { cell, receipt } = this.cells.get(key);
     if (ballot < cell.promised) {
-      this.#mailbox.send(from, { type: 'refused', phase, promised: cell.promised });
+      this.mailbox.send(from, { type: 'refused', phase, promised: cell.promised });
     } else {
       // An equal ballot is a retransmission: it was promised before, and the answer was lost.
       const isNew = ballot > cell.promised;
-      this.#tell(from, phase, cell, isNew ? this.#cells.set(key, { ...cell, promised: ballot }) : receipt);
+      this.#tell(from, phase, cell, isNew ? this.cells.set(key, { ...cell, promised: ballot }) : receipt);
     }
   }
 
   #onAccept(from: NodeId, { phase, key, round, state }: Extract<Message, { type: 'accept' }>): void {
     if (!this.#see(key, round, state)) return;
-    const { cell, receipt } = this.#cells.get(key);
+    const { cell, receipt } = this.cells.get(key);
     const order = compareRounds(round, cell.accepted);
     if (order === 0 && isSameState(state, cell.state)) {
-      this.#mailbox.send(from, { type: 'accepted', phase }, receipt);
+      this.mailbox.send(from, { type: 'accepted', phase }, receipt);
     } else if (order <= 0 || round.ballot < cell.promised) {
-      this.#mailbox.send(from, { type: 'refused', phase, promised: cell.promised });
+      this.mailbox.send(from, { type: 'refused', phase, promised: cell.promised });
       if (order === 0 && this.#host.successor === 'anyone') this.#collisions.tellVote(key);
     } else {
-      const accepted = this.#cells.set(key, { promised: round.ballot, accepted: round, state });
-      this.#mailbox.send(from, { type: 'accepted', phase }, accepted);
+      const accepted = this.cells.set(key, { promised: round.ballot, accepted: round, state });
+      this.mailbox.send(from, { type: 'accepted', phase }, accepted);
     }
   }
 
   #tell(to: NodeId, phase: number, { accepted, state }: Cell, receipt: number): void {
-    this.#mailbox.send(to, { type: 'found', phase, accepted, state }, receipt);
+    this.mailbox.send(to, { type: 'found', phase, accepted, state }, receipt);
   }
 }
