@@ -61,7 +61,7 @@ it.each([
 });
 
 it('keeps the reason when it rewords the error of a restore', async () => {
-  const refusal = new KvorumError('too-large', 'not enough disk space: the disk of n1 is full', { outcome: 'unknown' });
+  const refusal = new KvorumError('too-large', 'the disk of n1 is full', { outcome: 'unknown', reason: 'disk' });
   vi.spyOn(cluster().client, 'restore').mockRejectedValueOnce(refusal);
   const { out } = await run(`restore ${JSON.stringify(fileOf('backup'))} --json`);
   expect(objectsOf(out)).toMatchObject([{ error: { code: 'too-large', reason: 'disk' } }]);

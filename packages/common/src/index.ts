@@ -74,9 +74,10 @@ export {
 } from './encoding/codec.ts';
 export { limits } from './settings/public-limits.ts';
 export { readDuration, showDuration } from './text/duration.ts';
-export type { ErrorReason } from './errors/error-texts.ts';
 export type { ErrorCode, KvorumErrorOptions, Outcome } from './errors/errors.ts';
 export { errorCodes, KvorumError } from './errors/errors.ts';
+export type { Problem } from './errors/problem.ts';
+export type { ErrorReason } from './errors/reasons.ts';
 export { fnv1a } from './encoding/fnv1a.ts';
 export { HostResolver } from './transport/host-resolver.ts';
 export type { Address, GroupId, NodeId } from './ids.ts';

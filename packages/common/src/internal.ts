@@ -11,7 +11,7 @@ export {
 } from './access/token-set.ts';
 export type { SkippedToken } from './access/tokens.ts';
 export type { Failed } from './key-value/failure.ts';
-export { breachText } from './key-value/failure.ts';
+export { problemOfFailure } from './key-value/failure.ts';
 export { describeClientMismatch, describeOldServer } from './client-protocol/release-mismatch.ts';
 export { withoutAlias } from './keys/key-aliases.ts';
 export type { ClientAccount, ClientFilter, ClientGroup, ClientList, SharedResource } from './access/clients.ts';
@@ -34,10 +34,12 @@ export {
   hasPhrase,
   QUOTA_REFUSAL,
   readPhrase,
-  reasonOf,
-  reasonCodes,
+  reasonInText,
   withoutCursorAdvice,
 } from './errors/error-texts.ts';
+export { errorOf, overLimit } from './errors/problem.ts';
+export type { LimitCode } from './errors/reasons.ts';
+export { errorReasons, reasonCodes } from './errors/reasons.ts';
 export { LEASE_HELD_SHARE } from './key-value/leases.ts';
 export { isSpaceRefusal } from './errors/errors.ts';
 export type { ViolationReporter } from './invariants.ts';

@@ -121,7 +121,11 @@ describe('an operation', () => {
     const scan = { type: 'scan', end: undefined, reverse: false, detail: 'keys', keysMax: 1 } as const;
     expect(operationProblem({ ...scan, key: value(0) }, limits)).toBeUndefined();
     expect(operationProblem({ ...scan, key: value(5), end: value(5) }, limits)).toBeUndefined();
-    const tooLarge = { code: 'too-large', message: 'the end of the range has 6 bytes, the limit is 5' };
+    const tooLarge = {
+      code: 'too-large',
+      reason: 'key-size',
+      message: 'the end of the range has 6 bytes, the limit is 5',
+    };
     expect(operationProblem({ ...scan, key: value(6) }, limits)).toEqual(tooLarge);
     expect(operationProblem({ ...scan, key: value(0), end: value(6) }, limits)).toEqual(tooLarge);
   });

@@ -5,7 +5,7 @@
  */
 import type { ErrorCode, ErrorReason } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { inTermsOfFlags, isSpaceRefusal, reasonOf } from '@kvorum/common/internal';
+import { inTermsOfFlags, isSpaceRefusal } from '@kvorum/common/internal';
 import type { Headers, Reply } from './reply.ts';
 import { json } from './reply.ts';
 
@@ -25,7 +25,7 @@ export class HttpError extends Error {
     code: ErrorCode | HttpErrorCode,
     message: string,
     headers: Headers = {},
-    reason = reasonOf({ code, message }),
+    reason?: ErrorReason,
   ) {
     super(message);
     this.status = status;

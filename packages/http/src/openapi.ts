@@ -1,7 +1,7 @@
 /**
  * The OpenAPI 3.1 document of a route table, and the route that serves it. Stateless.
  */
-import { reasonCodes } from '@kvorum/common/internal';
+import { errorReasons } from '@kvorum/common/internal';
 import type { Reply } from './reply.ts';
 import { json } from './reply.ts';
 import type { ResponseSpec, Route } from './route.ts';
@@ -19,7 +19,6 @@ const STRING = { type: 'string' };
 const BINARY = { type: 'string', format: 'binary' };
 const BINARY_TYPE = 'application/octet-stream';
 const ERROR = { $ref: '#/components/schemas/Error' };
-const REASONS = reasonCodes.map(({ reason }) => reason);
 
 const errorSchema = {
   type: 'object',
@@ -28,7 +27,7 @@ const errorSchema = {
     code: { type: 'string', description: 'A stable code, for programs.' },
     reason: {
       type: 'string',
-      description: `Tells apart the causes of some codes: ${REASONS.join(', ')}. Later releases may add reasons.`,
+      description: `Tells apart the causes of some codes: ${errorReasons.join(', ')}. Later releases may add reasons.`,
     },
     outcome: { type: 'string', description: 'Whether a write may have taken effect: not-applied or unknown.' },
   },

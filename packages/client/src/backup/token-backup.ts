@@ -8,7 +8,7 @@
 import type { AccessRequest, Address, ReplyBody, SecurityStatus } from '@kvorum/common';
 import { formatAddress, KvorumError } from '@kvorum/common';
 import type { HashedToken, TokenSet } from '@kvorum/common/internal';
-import { fingerprintOf, hasRule, revocationsOf, REVOKED_TOKENS_MAX } from '@kvorum/common/internal';
+import { errorOf, fingerprintOf, hasRule, revocationsOf, REVOKED_TOKENS_MAX } from '@kvorum/common/internal';
 import type { RestoreNotes } from '../history/restore-notes.ts';
 import { submitAccess } from '../cluster/changes/submit.ts';
 import type { ClusterContext } from '../cluster/status/survey.ts';
@@ -157,7 +157,7 @@ async function securityOf(context: ClusterContext): Promise<{ mode: SecurityStat
   const answers = [...layout.nodes.map(({ address }) => address), ...seeds].map(async (address) => {
     const reply = await ask(context, address, { type: 'status' }, context.timeoutMs);
     if (reply instanceof KvorumError) throw reply;
-    if (reply.type === 'refused') throw new KvorumError(reply.code, reply.message);
+    if (reply.type === 'refused') throw errorOf(reply);
     const status = reply.type === 'status' ? parseNodeStatus(reply.json) : undefined;
     if (status?.clusterId !== layout.clusterId)
       throw new KvorumError('unavailable', `${formatAddress(address)} sent no status of this cluster`);

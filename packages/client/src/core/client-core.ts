@@ -40,7 +40,7 @@ import {
   reservationOf,
   splitsOfTask,
 } from './state/task.ts';
-import { failure, QUEUE_FULL, Tasks } from './data-path/tasks.ts';
+import { failure, failureOf, QUEUE_FULL, Tasks } from './data-path/tasks.ts';
 import { TokenCheck } from './routing/token-check.ts';
 import { routedHost } from './watch/routed-host.ts';
 import { Watches } from './watch/watches.ts';
@@ -295,7 +295,7 @@ export class ClientCore {
     // The API has validated the arguments of a basic operation.
     if (operationTypes.has(call.operation.type)) return true;
     const problem = admissionProblem(call, layout);
-    if (problem !== undefined) this.#tasks.end(call, failure(problem.code, problem.message, false));
+    if (problem !== undefined) this.#tasks.end(call, failureOf(problem, false));
     else call.operation = routed(call.operation, layout);
     return problem === undefined;
   }
@@ -370,7 +370,7 @@ export class ClientCore {
     if (this.#tokenCheck === undefined || this.#tokenCheck.isSound) return true;
     const { refused } = this.#tokenCheck;
     if (refused === undefined) task.stopWaiting = this.#tokenCheck.wait(() => this.#attempt(task));
-    else this.#tasks.fail(task, refused.code, refused.message);
+    else this.#tasks.refuse(task, refused);
     return false;
   }
 

@@ -2,9 +2,10 @@
  * Implements `cluster.setHistory` and `cluster.purgeHistory`, which send one command to every data group. Stateless.
  */
 import type { KeyRange } from '@kvorum/common';
-import { keysWith, KvorumError, NO_KEY, operationProblem, defaultLimits } from '@kvorum/common';
+import { keysWith, NO_KEY, operationProblem, defaultLimits } from '@kvorum/common';
 import type { HistoryPolicyResult, HistorySetCommand, PurgeCommand } from '@kvorum/common/internal';
 import {
+  errorOf,
   HISTORY_BYTES_MAX,
   HISTORY_BYTES_MIN,
   KEPT_PREFIXES_MS,
@@ -139,7 +140,7 @@ function commandOf(change: HistoryChange<number | string>): HistorySetCommand {
     excluded,
   } as const;
   const problem = operationProblem(command, defaultLimits);
-  if (problem !== undefined) throw new KvorumError(problem.code, problem.message);
+  if (problem !== undefined) throw errorOf(problem);
   return command;
 }
 

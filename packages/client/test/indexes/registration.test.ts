@@ -45,7 +45,7 @@ it.each(['home', 'others'] as const)('the servers finish a drop that fails in %s
 it('an index works with a warning if a partition has no memory for it', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
   onTestFinished(() => warn.mockRestore());
-  const refusal = new KvorumError('too-large', 'the index cannot be registered: the leader is out of memory');
+  const refusal = new KvorumError('too-large', 'the leader is out of memory', { reason: 'table-full' });
   await using other = await failing('index-register', 'others', refusal);
   const users = other.bucket('full', { indexes });
   await users.put('ada', { email: 'a' });

@@ -44,7 +44,6 @@ import type { ErrorCode } from '../errors/errors.ts';
 import type { Address, GroupId, NodeId } from '../ids.ts';
 import type { CommandBlock } from '../key-value/command-block.ts';
 import type { CommandResult } from '../key-value/commands.ts';
-import type { Problem } from '../key-value/definitions.ts';
 import type { Followed } from '../key-value/page-run.ts';
 import type { Answer, Query } from '../key-value/queries.ts';
 import { isAnswer } from '../key-value/queries.ts';
@@ -53,6 +52,8 @@ import type { GetBlock } from '../key-value/get-block.ts';
 import type { Layout } from '../layout/layout.ts';
 import type { WatchReply, WatchRequest } from '../watch/watch-protocol.ts';
 import type { ClientFilter } from '../access/clients.ts';
+import type { Problem } from '../errors/problem.ts';
+import type { ErrorReason } from '../errors/reasons.ts';
 import type { ClusterChange } from './cluster-change.ts';
 
 /** Path and WebSocket subprotocol of the newest version; negotiation.ts has the supported range. */
@@ -236,7 +237,7 @@ export interface Served {
   readonly ageMs?: number;
 }
 
-/** The result of one command, or the reason why it was not executed. */
+/** The result of one command, or why it was not executed. A limit refuses a whole request, so no `reason` is sent. */
 export type CommandOutcome = CommandResult | ({ readonly type: 'refused' } & Problem);
 
 /**
@@ -268,6 +269,8 @@ export type GroupReply =
       readonly type: 'refused';
       readonly code: ErrorCode;
       readonly message: string;
+      /** With too-large and limit-exceeded. */
+      readonly reason?: ErrorReason | undefined;
       readonly leader: NodeId;
       readonly epoch: number;
       /** With busy: the minimum delay before a retry, in milliseconds. */

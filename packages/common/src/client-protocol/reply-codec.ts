@@ -14,7 +14,9 @@ import {
 } from '../access/access-protocol.ts';
 import { readTokenSet, writeTokenSet } from '../access/token-set.ts';
 import { DecodeError, Reader, Writer } from '../encoding/codec.ts';
+import { reasonInText } from '../errors/error-texts.ts';
 import { errorCodes } from '../errors/errors.ts';
+import { errorReasons, isLimitCode, reasonCodes } from '../errors/reasons.ts';
 import type { CommandResult } from '../key-value/commands.ts';
 import { readCommandResult, writeCommandResult } from '../key-value/commands.ts';
 import { hasExpiringKeys, readExpiringPage, writeExpiringPage } from '../key-value/export-page.ts';
@@ -157,8 +159,7 @@ export function writeGroupReply(writer: Writer, reply: GroupReply): void {
       writeServed(writer, reply.served);
       return;
     case 'refused':
-      writer.u8(errorCodes.indexOf(reply.code)).text(reply.message).uint(reply.leader).uint(reply.epoch);
-      writer.uint(reply.retryAfterMs ?? 0, RETRY_AFTER_MS_MAX);
+      writeRefusal(writer, reply);
       return;
     default:
       definitionOfAnswer(reply.type).write(writer, reply);
@@ -222,17 +223,8 @@ function readReplyOfKind(reader: Reader, type: Exclude<(typeof replyKinds)[numbe
       return { type: 'page', ...readExpiringPage(reader), served: readServed(reader) };
     case 'revision':
       return { type, served: readServed(reader) };
-    case 'refused': {
-      const refused = {
-        type,
-        code: readKind(reader, errorCodes),
-        message: reader.text(1024),
-        leader: reader.uint(),
-        epoch: reader.uint(),
-      };
-      const retryAfterMs = reader.uint(RETRY_AFTER_MS_MAX);
-      return retryAfterMs === 0 ? refused : { ...refused, retryAfterMs };
-    }
+    case 'refused':
+      return readRefusal(reader);
     case 'layout':
       return { type, layout: reader.bool() ? readLayout(reader) : undefined };
     case 'status':
@@ -255,6 +247,29 @@ function readReplyOfKind(reader: Reader, type: Exclude<(typeof replyKinds)[numbe
     default:
       return { ...definitionOfAnswer(type).read(reader), served: readServed(reader) };
   }
+}
+
+type Refused = Extract<GroupReply, { type: 'refused' }>;
+
+/**
+ * The last field depends on the code. For a limit it is the number of the reason, counted from 1, and otherwise
+ * `retryAfterMs`. Release 0.8 acts on that field only with `busy`, and forwards it unchanged.
+ */
+function writeRefusal(writer: Writer, { code, message, reason, leader, epoch, retryAfterMs = 0 }: Refused): void {
+  const reasonNumber = reason === undefined ? 0 : errorReasons.indexOf(reason) + 1;
+  writer.u8(errorCodes.indexOf(code)).text(message).uint(leader).uint(epoch);
+  writer.uint(isLimitCode(code) ? reasonNumber : retryAfterMs, RETRY_AFTER_MS_MAX);
+}
+
+function readRefusal(reader: Reader): Refused {
+  const code = readKind(reader, errorCodes);
+  const message = reader.text(1024);
+  const refused = { type: 'refused', code, message, leader: reader.uint(), epoch: reader.uint() } as const;
+  const last = reader.uint(RETRY_AFTER_MS_MAX);
+  if (!isLimitCode(code)) return last === 0 ? refused : { ...refused, retryAfterMs: last };
+  const reason = last === 0 ? reasonInText(code, message) : errorReasons[last - 1];
+  // The reason of a later release is left out.
+  return reason !== undefined && reasonCodes[reason] === code ? { ...refused, reason } : refused;
 }
 
 /**

@@ -1,8 +1,7 @@
 /**
  * Expected failures: stable codes, and what each says about the operation's outcome.
  */
-import type { ErrorReason } from './error-texts.ts';
-import { reasonOf } from './error-texts.ts';
+import type { ErrorReason } from './reasons.ts';
 
 /** Whether an operation that failed may have taken effect. */
 export type Outcome = 'not-applied' | 'unknown';
@@ -161,7 +160,7 @@ export interface KvorumErrorOptions {
   readonly cause?: unknown;
   /** Overrides the code's usual outcome, for instance a deadline that passed before anything was sent. */
   readonly outcome?: Outcome;
-  /** By default, the reason of a `cause` with the same code, or else the one that the message states. */
+  /** By default, the reason of a `cause` with the same code. */
   readonly reason?: ErrorReason | undefined;
   /** @internal */
   readonly symptom?: Symptom | undefined;
@@ -190,7 +189,7 @@ export class KvorumError extends Error {
     this.code = code;
     this.retryable = facts[code].retryable;
     this.outcome = options.outcome ?? facts[code].outcome;
-    const reason = options.reason ?? defaultReason(code, message, options.cause);
+    const reason = options.reason ?? inheritedReason(code, options.cause);
     if (reason !== undefined) this.reason = reason;
     if (options.symptom !== undefined) Object.defineProperty(this, 'symptom', { value: options.symptom });
   }
@@ -201,7 +200,6 @@ export class KvorumError extends Error {
   }
 }
 
-/** The message of an error that wraps another is not read, because it may begin with a user's text. */
-function defaultReason(code: ErrorCode, message: string, cause: unknown): ErrorReason | undefined {
-  return cause instanceof KvorumError && cause.code === code ? cause.reason : reasonOf({ code, message });
+function inheritedReason(code: ErrorCode, cause: unknown): ErrorReason | undefined {
+  return cause instanceof KvorumError && cause.code === code ? cause.reason : undefined;
 }

@@ -4,18 +4,14 @@
  * instead of naming types.
  */
 import type { Reader, Writer } from '../encoding/codec.ts';
-import type { ErrorCode } from '../errors/errors.ts';
+import type { Problem } from '../errors/problem.ts';
+import { overLimit } from '../errors/problem.ts';
+import type { ErrorReason } from '../errors/reasons.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
 import type { Limits } from '../settings/limits.ts';
 import { isOfKind, NAMED_PREFIX_BYTES } from '../keys/hidden-keys.ts';
 import type { KeyRange } from '../keys/records.ts';
-
-/** Why an operation is refused before it is executed. */
-export interface Problem {
-  readonly code: ErrorCode;
-  readonly message: string;
-}
 
 export type KeyLimits = Pick<Limits, 'keyBytesMax' | 'valueBytesMax'>;
 
@@ -145,8 +141,10 @@ export function keyValueProblem(key: Uint8Array, valueBytes: number, limits: Key
 /** Checks the sizes of a key and a value. */
 export function sizeProblem(keyBytes: number, valueBytes: number, limits: KeyLimits): Problem | undefined {
   if (keyBytes === 0) return { code: 'bad-request', message: 'the key is empty' };
-  if (keyBytes > limits.keyBytesMax) return tooLarge('key', keyBytes, limits.keyBytesMax);
-  return valueBytes > limits.valueBytesMax ? tooLarge('value', valueBytes, limits.valueBytesMax) : undefined;
+  if (keyBytes > limits.keyBytesMax) return tooLarge('key-size', 'key', keyBytes, limits.keyBytesMax);
+  return valueBytes > limits.valueBytesMax
+    ? tooLarge('value-size', 'value', valueBytes, limits.valueBytesMax)
+    : undefined;
 }
 
 /**
@@ -162,7 +160,7 @@ export function rangeProblem({ key, end }: RangeOperation, limits: KeyLimits): P
 
 function boundProblem(bound: Uint8Array, limits: KeyLimits): Problem | undefined {
   const limit = rangeEndBytesMax(limitsFor(bound, limits));
-  return bound.length > limit ? tooLarge('end of the range', bound.length, limit) : undefined;
+  return bound.length > limit ? tooLarge('key-size', 'end of the range', bound.length, limit) : undefined;
 }
 
 /** A command about a group as a whole has the empty key. */
@@ -181,16 +179,19 @@ export function integerProblem(what: string, value: number, min: number, max: nu
   return badRequest(`${what} must be an integer from ${min} to ${max}, not ${value}`);
 }
 
-export function countProblem(what: string, count: number, limit: number): Problem | undefined {
-  return count > limit
-    ? { code: 'too-large', message: `there are ${count} ${what}, the limit is ${limit}` }
-    : undefined;
+export function countProblem(
+  what: string,
+  count: number,
+  limit: number,
+  reason: ErrorReason = 'request-size',
+): Problem | undefined {
+  return count > limit ? overLimit(reason, `there are ${count} ${what}, the limit is ${limit}`) : undefined;
 }
 
 export function badRequest(message: string): Problem {
   return { code: 'bad-request', message };
 }
 
-export function tooLarge(what: string, bytes: number, limit: number): Problem {
-  return { code: 'too-large', message: `the ${what} has ${bytes} bytes, the limit is ${limit}` };
+export function tooLarge(reason: ErrorReason, what: string, bytes: number, limit: number): Problem {
+  return overLimit(reason, `the ${what} has ${bytes} bytes, the limit is ${limit}`);
 }

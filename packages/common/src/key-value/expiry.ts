@@ -4,9 +4,10 @@
  */
 import type { Reader, Writer } from '../encoding/codec.ts';
 import { KEY_TTL_MS_MAX } from '../settings/limits.ts';
-import type { AnswerDefinition, Definition, Problem } from './definitions.ts';
+import type { AnswerDefinition, Definition } from './definitions.ts';
 import { integerProblem, keyValueProblem } from './definitions.ts';
 import { readKind, readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
+import type { Problem } from '../errors/problem.ts';
 import type { LeaseId } from './lease-id.ts';
 import { leaseIdProblem } from './lease-id.ts';
 import type { Version } from '../keys/records.ts';

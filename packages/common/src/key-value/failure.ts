@@ -1,5 +1,7 @@
 /** The `failed` result, which any command can have. A code's index is its tag, so new codes are appended. */
 import type { ErrorCode } from '../errors/errors.ts';
+import type { Problem } from '../errors/problem.ts';
+import type { ErrorReason } from '../errors/reasons.ts';
 import type { Layout } from '../layout/layout.ts';
 import {
   LEASE_KEYS_MAX,
@@ -53,6 +55,18 @@ export type FailureCode = keyof typeof failureTexts;
 const failureKinds: (FailureCode | 'breach')[] = Object.keys(failureTexts) as FailureCode[];
 failureKinds[255] = 'breach';
 
+/** A code of a failure has one cause, so logs and sessions store no reason. */
+const failureReasons: Partial<Record<FailureCode, ErrorReason>> = {
+  'too-large': 'result-size',
+  'limit-exceeded': 'leases',
+};
+
+/** What the caller of a failed command is told. @internal */
+export function problemOfFailure({ code, breach }: Failed, layout?: Layout): Problem {
+  const message = breach === undefined ? failureText(code, layout) : breachText(breach);
+  return { code, message, reason: failureReasons[code] };
+}
+
 /** The error message of a failed command. It names the limits of the cluster that has this layout. */
 export function failureText(code: FailureCode, layout?: Layout): string {
   return code === 'limit-exceeded' ? leaseLimitsText(layout) : failureTexts[code];
@@ -67,8 +81,8 @@ function leaseLimitsText(layout?: Layout): string {
   );
 }
 
-/** The error message of an `out-of-range` whose cause is known. @internal */
-export function breachText({ value, delta, bound }: BoundBreach): string {
+/** The error message of an `out-of-range` whose cause is known. */
+function breachText({ value, delta, bound }: BoundBreach): string {
   const sum = value + delta;
   return `adding ${delta} to ${value} gives ${sum}, which is ${sum < bound ? 'below min' : 'above max'} ${bound}; nothing was changed`;
 }

@@ -11,7 +11,7 @@ import {
   HISTORY_PREFIXES_MAX,
   PARTITIONS_MAX,
 } from '../settings/limits.ts';
-import type { AnswerDefinition, CommandDefinition, Definition, Problem, ResultDefinition } from './definitions.ts';
+import type { AnswerDefinition, CommandDefinition, Definition, ResultDefinition } from './definitions.ts';
 import { countProblem, integerProblem, keylessProblem, rangeProblem, rangeScope, tooLarge } from './definitions.ts';
 import {
   anyBytes,
@@ -23,6 +23,7 @@ import {
   writeOptionalBytes,
   writeOptionalUint,
 } from '../encoding/fields.ts';
+import type { Problem } from '../errors/problem.ts';
 import type { ChangeDetails, HistoryReach } from './history-details.ts';
 import { readDeadlines, readDetails, readReach, writeDeadlines, writeDetails, writeReach } from './history-details.ts';
 import type { Version, Versioned } from '../keys/records.ts';
@@ -351,9 +352,9 @@ function policyProblem({
   return (
     integerProblem('the age of the history in milliseconds', ageMs, HISTORY_AGE_MS_MIN, HISTORY_AGE_MS_MAX) ??
     integerProblem('the size of the history in bytes', bytes, 1, HISTORY_BYTES_MAX) ??
-    countProblem('prefixes with previous values', prefixes.length, HISTORY_PREFIXES_MAX) ??
-    countProblem('prefixes without history', excluded.length, HISTORY_PREFIXES_MAX) ??
-    (long && tooLarge('prefix', long.length, HISTORY_PREFIX_BYTES_MAX))
+    countProblem('prefixes with previous values', prefixes.length, HISTORY_PREFIXES_MAX, 'table-full') ??
+    countProblem('prefixes without history', excluded.length, HISTORY_PREFIXES_MAX, 'table-full') ??
+    (long && tooLarge('key-size', 'prefix', long.length, HISTORY_PREFIX_BYTES_MAX))
   );
 }
 

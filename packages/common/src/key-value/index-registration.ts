@@ -4,9 +4,10 @@
  */
 import type { Reader, Writer } from '../encoding/codec.ts';
 import { readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
+import type { Problem } from '../errors/problem.ts';
 import { bucketPrefixOf } from '../keys/index-keys.ts';
 import type { Version } from '../keys/records.ts';
-import type { CommandDefinitions, KeyLimits, Problem, ResultDefinition } from './definitions.ts';
+import type { CommandDefinitions, KeyLimits, ResultDefinition } from './definitions.ts';
 import { badRequest, integerProblem, keylessProblem, keyValueProblem } from './definitions.ts';
 
 /** The registration of an index in one group. @internal */

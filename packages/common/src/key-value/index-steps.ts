@@ -8,10 +8,11 @@
  */
 import type { Reader, Writer } from '../encoding/codec.ts';
 import { anyBytes, readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
+import type { Problem } from '../errors/problem.ts';
 import { bucketPrefixOf, isEntryOf, isRecordOf } from '../keys/index-keys.ts';
 import type { Version } from '../keys/records.ts';
 import { EXTENDED_TRANSACTION_STEPS_MAX, INDEX_ENTRIES_PER_RECORD_MAX } from '../settings/limits.ts';
-import type { KeyLimits, Problem } from './definitions.ts';
+import type { KeyLimits } from './definitions.ts';
 import { badRequest, countProblem, keyValueProblem } from './definitions.ts';
 import { markerProblem, numberProblem } from './index-registration.ts';
 

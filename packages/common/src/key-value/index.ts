@@ -15,7 +15,6 @@ export {
   writeCommand,
   writeCommandResult,
 } from './commands.ts';
-export type { Problem } from './definitions.ts';
 export { rangeEndBytesMax, sizeProblem } from './definitions.ts';
 export type { DeleteRangeCommand, RangeDeleted } from './delete-range.ts';
 export type { Expiry, KeyLifetime, TtlAnswer, TtlQuery } from './expiry.ts';

@@ -2,9 +2,9 @@
  * Lease ids. The client draws an id at random, so it knows the id even if the reply to the grant is lost. An id is a
  * safe integer: 43 random bits that are not all zero, then 10 bits for the home group. Users see 14 hexadecimal digits.
  */
+import type { Problem } from '../errors/problem.ts';
 import type { GroupId } from '../ids.ts';
 import type { Random } from '../ports.ts';
-import type { Problem } from './definitions.ts';
 import { badRequest } from './definitions.ts';
 
 /** @internal */

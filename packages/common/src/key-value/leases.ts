@@ -9,9 +9,10 @@
 import type { Reader, Writer } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
 import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, LEASES_PER_COMMAND_MAX, PARTITIONS_MAX } from '../settings/limits.ts';
-import type { CommandDefinitions, KeyLimits, Problem, ResultDefinitions, Target } from './definitions.ts';
+import type { CommandDefinitions, KeyLimits, ResultDefinitions, Target } from './definitions.ts';
 import { badRequest, countProblem, integerProblem, keylessProblem, tooLarge } from './definitions.ts';
 import { readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
+import type { Problem } from '../errors/problem.ts';
 import type { LeaseId } from './lease-id.ts';
 import { formatLeaseId, homeOfLease, leaseIdProblem } from './lease-id.ts';
 import type { Version } from '../keys/records.ts';
@@ -212,7 +213,7 @@ export function homeProblem(lease: LeaseId, { group }: Target): Problem | undefi
 }
 
 function namespaceProblem({ key }: LeaseCommand, { keyBytesMax }: KeyLimits): Problem | undefined {
-  return key.length > keyBytesMax ? tooLarge("namespace's prefix", key.length, keyBytesMax) : undefined;
+  return key.length > keyBytesMax ? tooLarge('key-size', "namespace's prefix", key.length, keyBytesMax) : undefined;
 }
 
 function badLease(lease: LeaseId, why: string): Problem {

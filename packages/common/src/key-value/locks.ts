@@ -11,12 +11,12 @@ import type {
   CommandDefinition,
   Definition,
   KeyLimits,
-  Problem,
   ResultDefinitions,
   Target,
 } from './definitions.ts';
 import { badRequest, integerProblem, tooLarge } from './definitions.ts';
 import { anyBytes, readKind } from '../encoding/fields.ts';
+import type { Problem } from '../errors/problem.ts';
 import type { LeaseId } from './lease-id.ts';
 import { homeOfLease, leaseIdProblem } from './lease-id.ts';
 import { homeProblem, leaseTtlProblem } from './leases.ts';
@@ -104,7 +104,9 @@ export const lockCommand: CommandDefinition<LockCommand> = {
     leaseTtlProblem(ttlMs) ??
     lockLabelProblem(label) ??
     integerProblem('the number of permits', permits, 1, LOCK_PERMITS_MAX) ??
-    (value.length > LOCK_VALUE_BYTES_MAX ? tooLarge("lock's value", value.length, LOCK_VALUE_BYTES_MAX) : undefined),
+    (value.length > LOCK_VALUE_BYTES_MAX
+      ? tooLarge('value-size', "lock's value", value.length, LOCK_VALUE_BYTES_MAX)
+      : undefined),
   targetProblem: ({ lease }, target) => (descendsFromHome(lease, target) ? undefined : homeProblem(lease, target)),
   grows: () => true,
 };
@@ -152,7 +154,9 @@ export function lockLabelProblem(label: string): Problem | undefined {
   if (/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/u.test(label))
     return badRequest("the lock's label has a control character or an unpaired surrogate; use one line of text");
   const { length } = encodeUtf8(label);
-  return length > LOCK_LABEL_BYTES_MAX ? tooLarge("lock's label", length, LOCK_LABEL_BYTES_MAX) : undefined;
+  return length > LOCK_LABEL_BYTES_MAX
+    ? tooLarge('value-size', "lock's label", length, LOCK_LABEL_BYTES_MAX)
+    : undefined;
 }
 
 /** Whether splits may have moved a claim of this lease from its home to the group. */
@@ -164,5 +168,5 @@ function descendsFromHome(lease: LeaseId, { group, layout }: Target): boolean {
 
 function nameProblem({ length }: Uint8Array, { keyBytesMax }: KeyLimits): Problem | undefined {
   if (length === 0) return badRequest("the lock's name is empty");
-  return length > keyBytesMax ? tooLarge("lock's name", length, keyBytesMax) : undefined;
+  return length > keyBytesMax ? tooLarge('key-size', "lock's name", length, keyBytesMax) : undefined;
 }

@@ -23,10 +23,11 @@
  * - Also from version 8, a `put` step that covers indexes, and a `put` or `delete` step of a covered entry, have tags
  *   of their own. The list of covers follows the expiry.
  */
+import type { Problem } from '../errors/problem.ts';
 import { basicCommands } from './basic-commands.ts';
 import type { Command } from './commands.ts';
 import { commands } from './commands.ts';
-import type { Definition, KeyLimits, Problem, Scope } from './definitions.ts';
+import type { Definition, KeyLimits, Scope } from './definitions.ts';
 import { scopeIn } from './definitions.ts';
 import type { IdempotentCommand } from './idempotency.ts';
 import type { Query } from './queries.ts';

@@ -2,9 +2,10 @@
  * The commands of a large transaction. A client's request names the transaction as its reservation. The server's
  * large-coordination.ts has the rules.
  */
+import type { Problem } from '../errors/problem.ts';
 import type { GroupId } from '../ids.ts';
 import { TRANSACTION_PARTS_MAX } from '../settings/limits.ts';
-import type { CommandDefinitions, Problem, Target } from './definitions.ts';
+import type { CommandDefinitions, Target } from './definitions.ts';
 import { badRequest, keylessProblem, keyValueProblem } from './definitions.ts';
 import type { Version } from '../keys/records.ts';
 import type { Steps } from './transactions.ts';

@@ -1,8 +1,8 @@
 /** How a change edits the quotas, and how full a quota is. Stateless. */
 import { encodeUtf8 } from '../encoding/codec.ts';
+import type { Problem } from '../errors/problem.ts';
 import type { Quota } from '../layout/layout.ts';
 import { QUOTA_PREFIX_BYTES_MAX, QUOTAS_MAX } from '../settings/limits.ts';
-import type { Problem } from './definitions.ts';
 import { badRequest, countProblem, tooLarge } from './definitions.ts';
 import type { Use } from './usage.ts';
 
@@ -11,11 +11,12 @@ export function changedQuotas(quotas: readonly Quota[], changes: readonly Quota[
   for (const { prefix } of changes) {
     const { length } = encodeUtf8(prefix);
     if (length === 0) return badRequest('the prefix of a quota is empty; name one, such as "logs/"');
-    if (length > QUOTA_PREFIX_BYTES_MAX) return tooLarge('prefix of a quota', length, QUOTA_PREFIX_BYTES_MAX);
+    if (length > QUOTA_PREFIX_BYTES_MAX)
+      return tooLarge('key-size', 'prefix of a quota', length, QUOTA_PREFIX_BYTES_MAX);
   }
   const latest = new Map([...quotas, ...changes].map((quota) => [quota.prefix, quota]));
   const kept = [...latest.values()].filter(({ bytesMax, keysMax }) => (bytesMax ?? keysMax) !== undefined);
-  const excess = countProblem('quotas with this change', kept.length, QUOTAS_MAX);
+  const excess = countProblem('quotas with this change', kept.length, QUOTAS_MAX, 'table-full');
   if (excess === undefined) return kept.sort((a, b) => (a.prefix < b.prefix ? -1 : 1));
   return { ...excess, message: `${excess.message}; remove one, or give several applications a common prefix` };
 }

@@ -4,11 +4,11 @@
  * with several partitions works in every other.
  */
 import { DecodeError, decodeUtf8, equalBytes } from '../encoding/codec.ts';
+import type { Problem } from '../errors/problem.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
 import { dataGroups, groupOfKey, routingTag } from '../layout/partitions.ts';
 import type { Command } from './commands.ts';
-import type { Problem } from './definitions.ts';
 import { unwrapped } from './operations.ts';
 import type { Query } from './queries.ts';
 import { stepsDefinition } from './transactions.ts';

@@ -15,11 +15,12 @@ import {
 } from '../settings/limits.ts';
 import type { BasicResult } from './basic-commands.ts';
 import { basicResults } from './basic-commands.ts';
-import type { CommandDefinition, KeyLimits, Problem, ReplyDefinition, ResultDefinitions } from './definitions.ts';
+import type { CommandDefinition, KeyLimits, ReplyDefinition, ResultDefinitions } from './definitions.ts';
 import { badRequest, countProblem, integerProblem, keyValueProblem, tooLarge } from './definitions.ts';
 import type { Expiry } from './expiry.ts';
 import { expiryProblem, readExpiry, writeExpiry } from './expiry.ts';
 import { anyBytes, readKind, readOptionalBytes, writeOptionalBytes } from '../encoding/fields.ts';
+import type { Problem } from '../errors/problem.ts';
 import type { ValueAnswer } from './get.ts';
 import { valueAnswer } from './get.ts';
 import { scopeOfIndex } from './index-registration.ts';
@@ -430,7 +431,7 @@ function excessOf(
   return (
     countProblem('checks in the transaction', checks.length, checksMax) ??
     countProblem('operations in the transaction', operations.length, operationsMax) ??
-    (bytes > bytesMax ? tooLarge('transaction', bytes, bytesMax) : undefined)
+    (bytes > bytesMax ? tooLarge('request-size', 'transaction', bytes, bytesMax) : undefined)
   );
 }
 

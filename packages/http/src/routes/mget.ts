@@ -100,5 +100,6 @@ async function getEach(
 
 function checkSize(bytes: number): void {
   if (bytes <= VALUES_MIB_MAX * 2 ** 20) return;
-  throw new HttpError(413, 'too-large', `the values have more than ${VALUES_MIB_MAX} MiB; read fewer keys at once`);
+  const message = `the values have more than ${VALUES_MIB_MAX} MiB; read fewer keys at once`;
+  throw new HttpError(413, 'too-large', message, {}, 'result-size');
 }

@@ -62,6 +62,7 @@ export class DraftChunks implements ChunkSource {
       throw new KvorumError(
         'too-large',
         `an entry would have ${length} bytes, the limit is ${ENTRY_BYTES_MAX}; split it`,
+        { reason: 'value-size' },
       );
     if (typeof text === 'string') return { length, names: chunksOf(text).map((chunk) => this.#put(id, chunk)) };
     const names = [...text.reference.names];
@@ -79,7 +80,7 @@ export class DraftChunks implements ChunkSource {
     this.#writtenBytes += value.length;
     if (this.#writtenBytes > bytesMax) {
       const refusal = `the request writes more than ${bytesMax} bytes of long values; split it`;
-      throw new KvorumError('too-large', withMemoryRemedy(refusal, bytesMax));
+      throw new KvorumError('too-large', withMemoryRemedy(refusal, bytesMax), { reason: 'request-size' });
     }
     const ordinal = this.#counts.get(id) ?? 0;
     this.#counts.set(id, ordinal + 1);

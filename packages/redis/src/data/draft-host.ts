@@ -83,6 +83,8 @@ export interface DraftHost {
 }
 
 export function checkKeyCount(count: number, keysMax: number): void {
-  if (count > keysMax)
-    throw new KvorumError('too-large', `the request touches more than ${keysMax} keys, and wrote nothing; split it`);
+  if (count > keysMax) {
+    const message = `the request touches more than ${keysMax} keys, and wrote nothing; split it`;
+    throw new KvorumError('too-large', message, { reason: 'request-size' });
+  }
 }

@@ -247,7 +247,7 @@ export class Writes implements PageHost {
   #put(key: string, value: string, ttl: Ttl, what: string): void {
     if (value.length > VALUE_BYTES_MAX) {
       const size = `${what} would have ${value.length} bytes, the limit is ${VALUE_BYTES_MAX}`;
-      throw new KvorumError('too-large', `${size}; spread it over several keys`);
+      throw new KvorumError('too-large', `${size}; spread it over several keys`, { reason: 'value-size' });
     }
     this.changes.push({ type: 'put', key, value, ttl });
   }

@@ -2,9 +2,9 @@
  * Runs the steps of a transaction on the values that were read for them. The same code runs on the event loop and in a
  * thread.
  */
-import type { ErrorCode } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { extended } from '@kvorum/common/internal';
+import type { Problem } from '@kvorum/common';
 import type { Arguments } from '../commands/command.ts';
 import { argumentsOf } from '../commands/command.ts';
 import type { Request, Step } from '../commands/request.ts';
@@ -55,7 +55,7 @@ export type Outcome =
   | Done
   | Stopped
   /** Without `used`, any key that was read may be the cause. */
-  | { readonly type: 'failed'; readonly code: ErrorCode; readonly message: string; readonly used?: string[] }
+  | ({ readonly type: 'failed'; readonly used?: string[] } & Problem)
   | { readonly type: 'unread'; readonly needs: string[] }
   | { readonly type: 'out-of-time' };
 
@@ -157,7 +157,7 @@ export function runBatch(batch: Batch, runner: Runner): Outcome {
     if (unread.size > 0) return { type: 'unread', needs: [...unread] };
     if (error === TOO_SLOW) return { type: 'out-of-time' };
     if (!(error instanceof KvorumError)) throw error;
-    return { type: 'failed', code: error.code, message: error.message, used: [...draft.used] };
+    return { type: 'failed', code: error.code, message: error.message, reason: error.reason, used: [...draft.used] };
   }
 }
 

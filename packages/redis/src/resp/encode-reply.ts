@@ -59,7 +59,7 @@ export function unpaired<Item>(pairs: readonly (readonly [Item, Item])[]): Item[
 export function checkResultBytes(bytes: number, bytesMax = RESULT_BYTES_MAX): void {
   if (bytes <= bytesMax) return;
   const message = `the request reads or returns more than ${bytesMax} bytes; ask for less at a time`;
-  throw new KvorumError('too-large', withMemoryRemedy(message, bytesMax));
+  throw new KvorumError('too-large', withMemoryRemedy(message, bytesMax), { reason: 'result-size' });
 }
 
 /** The text may quote a user's, which must not end the line. */

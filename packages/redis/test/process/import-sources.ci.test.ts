@@ -221,7 +221,7 @@ describe.skipIf(!hasRedisServer())('an import from Redis', { timeout: 60_000 }, 
     vi.spyOn(client, 'cas').mockImplementation((key) =>
       Promise.reject(
         Buffer.from(key).toString() === 'a'
-          ? new KvorumError('too-large', 'quota exceeded')
+          ? new KvorumError('too-large', 'quota exceeded', { reason: 'quota' })
           : new KvorumError('unavailable', 'no answer', { outcome: 'unknown' }),
       ),
     );

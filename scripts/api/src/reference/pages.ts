@@ -220,8 +220,8 @@ function errors(root: string): string[] {
     const { retryable, outcome } = new common.KvorumError(code, '');
     return [`\`${code}\``, retryable ? 'yes' : 'no', `\`${outcome}\``, describe(code)];
   });
-  const describeReason = docComments(path.join(root, 'packages/common/src/errors/error-texts.ts'));
-  const reasons = internal.reasonCodes.map(({ reason, code }) => [
+  const describeReason = docComments(path.join(root, 'packages/common/src/errors/reasons.ts'));
+  const reasons = Object.entries(internal.reasonCodes).map(([reason, code]) => [
     `\`${reason}\``,
     `\`${code}\``,
     describeReason(reason),

@@ -89,6 +89,15 @@ export const EXPECTED_DIFFERENCES: readonly Difference[] = [
     'to be',
     'a read waits neither for another name nor for another token',
   ]),
+  ...harmless(
+    "An error that a test makes up gets no reason from its message's wording.",
+    ['cli/test/error-reasons.test.ts', 'to match object', 'keeps the reason when it rewords the error of a restore'],
+    [
+      'client/test/indexes/registration.test.ts',
+      'cannot be registered',
+      'an index works with a warning if a partition has no memory for it',
+    ],
+  ),
   ...harmless('The client has fewer undocumented methods.', [
     'client/test/namespaces/namespace.test.ts',
     'to deeply equal',

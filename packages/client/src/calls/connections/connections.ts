@@ -78,8 +78,8 @@ export class Connections {
 
   #withNotes(error: KvorumError): KvorumError {
     if (this.#failureNotes.length === 0) return error;
-    const { code, detail, cause, outcome, symptom } = error;
-    return new KvorumError(code, [detail, ...this.#failureNotes].join('; '), { cause, outcome, symptom });
+    const { code, detail, cause, outcome, reason, symptom } = error;
+    return new KvorumError(code, [detail, ...this.#failureNotes].join('; '), { cause, outcome, reason, symptom });
   }
 
   describeTrouble(address: Address): string {

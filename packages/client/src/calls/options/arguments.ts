@@ -1,7 +1,7 @@
 /**
  * Validates the arguments of calls, so that the core sees only bytes within the limits.
  */
-import type { KeyRange } from '@kvorum/common';
+import type { ErrorReason, KeyRange } from '@kvorum/common';
 import type { Bytes, CallOptions, GetOptions, RangeOptions, ScanOptions } from '../key-value.ts';
 import type { Freshness } from '../../core/index.ts';
 import { fallbacks, levelNames, parseLevel } from '../../core/index.ts';
@@ -22,7 +22,7 @@ export const DEFAULT_TIMEOUT_MS = 5000;
 export function keyBytes(key: Bytes, what = 'the key'): Uint8Array {
   const bytes = toBytes(key, what);
   if (bytes.length === 0) throw badRequest(`${what} is empty; a key has at least one byte`);
-  return checkSize(bytes, what, limitsFor(bytes, limits).keyBytesMax);
+  return checkSize('key-size', bytes, what, limitsFor(bytes, limits).keyBytesMax);
 }
 
 /**
@@ -33,7 +33,7 @@ export function keyBytes(key: Bytes, what = 'the key'): Uint8Array {
  *   `limits.valueBytesMax`.
  */
 export function valueBytes(value: Bytes, what = 'the value'): Uint8Array {
-  return checkSize(toBytes(value, what), what, limits.valueBytesMax);
+  return checkSize('value-size', toBytes(value, what), what, limits.valueBytesMax);
 }
 
 /** Returns the range of the keys in [from, to) that begin with `prefix`. */
@@ -71,12 +71,12 @@ export function swappedBounds(): KvorumError {
 
 export function rangeBytes(value: Bytes, what: string): Uint8Array {
   const bytes = toBytes(value, what);
-  return checkSize(bytes, what, rangeEndBytesMax(limitsFor(bytes, limits)));
+  return checkSize('key-size', bytes, what, rangeEndBytesMax(limitsFor(bytes, limits)));
 }
 
-export function checkSize(bytes: Uint8Array, what: string, limit: number): Uint8Array {
+export function checkSize(reason: ErrorReason, bytes: Uint8Array, what: string, limit: number): Uint8Array {
   if (bytes.length <= limit) return bytes;
-  throw new KvorumError('too-large', `${what} has ${bytes.length} bytes; the limit is ${limit} bytes`);
+  throw new KvorumError('too-large', `${what} has ${bytes.length} bytes; the limit is ${limit} bytes`, { reason });
 }
 
 function isBelow(a: Uint8Array, b: Uint8Array): boolean {

@@ -54,7 +54,7 @@ export class KeyScope {
     const what = "the namespace's prefix";
     if (/\p{Surrogate}/u.test(prefix)) throw badRequest(`${what} contains a lone surrogate; pass well-formed text`);
     const text = this.prefix + prefix;
-    const bytes = checkSize(encodeUtf8(text), what, defaultLimits.keyBytesMax - 1);
+    const bytes = checkSize('key-size', encodeUtf8(text), what, defaultLimits.keyBytesMax - 1);
     if (requiresSeparator && lacksSeparator(prefix))
       throw badArgument(
         `${what} ends in a letter or a digit, so it would cover other namespaces, as "user1" covers "user12"; ` +
@@ -110,7 +110,7 @@ function joined(prefix: Uint8Array, rest: Uint8Array, what: string, limit: numbe
   const length = prefix.length + rest.length;
   if (length > limit) {
     const size = `${what} has ${length} bytes, including the ${prefix.length} of its namespace's prefix`;
-    throw new KvorumError('too-large', `${size}; the limit is ${limit} bytes`);
+    throw new KvorumError('too-large', `${size}; the limit is ${limit} bytes`, { reason: 'key-size' });
   }
   const bytes = arena.allocate(length);
   bytes.set(prefix);

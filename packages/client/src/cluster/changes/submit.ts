@@ -7,6 +7,7 @@
 import { performance } from 'node:perf_hooks';
 import type { AccessRequest, Address, ClusterChange, Layout, NodeLayout, ReplyBody, RequestBody } from '@kvorum/common';
 import { formatAddress, isSameAddress, KvorumError, METADATA_GROUP } from '@kvorum/common';
+import { errorOf } from '@kvorum/common/internal';
 import { withOutcome } from '../../core/steps/errors.ts';
 import { asking } from '../../core/procedures/requests.ts';
 import { retry } from '../../core/steps/retry.ts';
@@ -195,7 +196,7 @@ function hasLayout(reply: ReplyBody): reply is LayoutReply {
 
 function failureOf(reply: ReplyBody | KvorumError, address: Address): Failure {
   if (reply instanceof KvorumError) return { type: 'lost', error: reply };
-  if (reply.type === 'refused') return { type: 'refused', error: new KvorumError(reply.code, reply.message) };
+  if (reply.type === 'refused') return { type: 'refused', error: errorOf(reply) };
   const message = `${formatAddress(address)} sent an unexpected ${reply.type} reply`;
   return { type: 'unexpected', error: new KvorumError('bad-request', message) };
 }

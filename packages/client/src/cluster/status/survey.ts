@@ -5,6 +5,7 @@
  */
 import type { Address, Layout, ReplyBody, RequestBody } from '@kvorum/common';
 import { formatAddress, isSameAddress, KvorumError } from '@kvorum/common';
+import { errorOf } from '@kvorum/common/internal';
 import type { ClientCore } from '../../core/index.ts';
 import { asking } from '../../core/procedures/requests.ts';
 import { throwIfAborted, toPromise } from '../../calls/boundary/bridge.ts';
@@ -130,7 +131,7 @@ async function requestStatus(
 ): Promise<NodeStatus | KvorumError> {
   const reply = await ask(context, address, { type: 'status' }, timeoutMs);
   if (reply instanceof KvorumError) return reply;
-  if (reply.type === 'refused') return new KvorumError(reply.code, reply.message);
+  if (reply.type === 'refused') return errorOf(reply);
   const status = reply.type === 'status' ? parseNodeStatus(reply.json) : undefined;
   return status ?? new KvorumError('unavailable', 'the server sent a malformed status');
 }

@@ -77,7 +77,7 @@ function define(context: LeaseContext, given: Bytes, permits: number, options: L
 
 /** Validates a value and copies it out of the arena, because it may live long. */
 function boundedBytes(value: Bytes, what: string, limit: number): Uint8Array {
-  return checkSize(valueBytes(value, what), what, limit).slice();
+  return checkSize('value-size', valueBytes(value, what), what, limit).slice();
 }
 
 async function acquire(lock: Definition, value: Uint8Array, options: AcquireOptions): Promise<LockHandle> {

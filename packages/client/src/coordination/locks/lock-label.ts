@@ -1,7 +1,6 @@
 /** The label that names a claim's process in listings. */
 import { hostname } from 'node:os';
-import { KvorumError } from '@kvorum/common';
-import { lockLabelProblem } from '@kvorum/common/internal';
+import { errorOf, lockLabelProblem } from '@kvorum/common/internal';
 import { badArgument } from '../../calls/options/arguments.ts';
 
 /** The longest host name in a label. It leaves space for the pid, even at three bytes per character. */
@@ -14,7 +13,7 @@ export function checkLabel(label: unknown): string {
   if (label === undefined) return (processLabel ??= `${hostName()} pid ${process.pid}`);
   if (typeof label !== 'string') throw badArgument('label must be a string', label);
   const problem = lockLabelProblem(label);
-  if (problem !== undefined) throw new KvorumError(problem.code, problem.message);
+  if (problem !== undefined) throw errorOf(problem);
   return label;
 }
 

@@ -67,7 +67,7 @@ export class Deadlines {
     for (const task of this.#tasks.values((each) => now >= each.deadlineMs && this.#awaitsOutcome(each, now)))
       for (const call of task.calls)
         if (matches(keysOf(call.operation), now - task.startMs))
-          this.#tasks.end(call, failure('timeout', 'the deadline passed', true, 'deadline'));
+          this.#tasks.end(call, failure('timeout', 'the deadline passed', true, { symptom: 'deadline' }));
   }
 
   /**

@@ -65,7 +65,7 @@ export class Retries {
       if (task.freshness !== undefined) this.#askLeader(task, channel);
       // A batch of reads is refused whole, and may hold one of the restore itself.
       else if (task.calls.length > 1 && isQuery(operationOf(task))) this.#tasks.split(task);
-      else this.#tasks.fail(task, refused.code, refused.message);
+      else this.#tasks.refuse(task, refused);
       return;
     }
     if (this.#isLastRefusal(task, refused)) {
@@ -102,7 +102,7 @@ export class Retries {
       case 'idempotency-expired':
         // An earlier call with the key was executed, and a purge has erased its result.
         task.maybeApplied = true;
-        this.#tasks.fail(task, refused.code, refused.message);
+        this.#tasks.refuse(task, refused);
         return;
       case 'wrong-group':
         this.#routes.refresh();
@@ -131,7 +131,7 @@ export class Retries {
         this.retry(task, channel, refused.message, 'alone', refused.retryAfterMs);
         return;
       default:
-        this.#tasks.fail(task, refused.code, refused.message);
+        this.#tasks.refuse(task, refused);
     }
   }
 

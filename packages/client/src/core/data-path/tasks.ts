@@ -4,7 +4,7 @@
  * State: the unfinished tasks. Invariants: a call ends once; a task ends with its last call, and then holds no request,
  * sequence number or space in a window; a command that may have been executed never fails as `not-applied`.
  */
-import type { GroupId, NodeId, ReplyBody } from '@kvorum/common';
+import type { GroupId, KvorumErrorOptions, NodeId, Problem, ReplyBody } from '@kvorum/common';
 import { isQuery, KvorumError, nodeName, NumberMap } from '@kvorum/common';
 import type { Symptom } from '@kvorum/common/internal';
 import { checkInvariant } from '@kvorum/common/internal';
@@ -190,7 +190,11 @@ export class Tasks {
   }
 
   fail(task: Task, code: KvorumError['code'], message: string, symptom?: Symptom): void {
-    this.finish(task, failure(code, message, isOutcomeUnknown(task), symptom));
+    this.finish(task, failure(code, message, isOutcomeUnknown(task), { symptom }));
+  }
+
+  refuse(task: Task, problem: Problem): void {
+    this.finish(task, failureOf(problem, isOutcomeUnknown(task)));
   }
 
   /** The rest of the call's task continues. */
@@ -240,12 +244,16 @@ export function failure(
   code: KvorumError['code'],
   message: string,
   isUnknown: boolean,
-  symptom?: Symptom,
+  { reason, symptom }: Pick<KvorumErrorOptions, 'reason' | 'symptom'> = {},
 ): KvorumError {
   const errors = Error as { stackTraceLimit?: number };
   const { stackTraceLimit = 0 } = errors;
   errors.stackTraceLimit = 0;
-  const error = new KvorumError(code, message, { outcome: isUnknown ? 'unknown' : 'not-applied', symptom });
+  const error = new KvorumError(code, message, { outcome: isUnknown ? 'unknown' : 'not-applied', reason, symptom });
   errors.stackTraceLimit = stackTraceLimit;
   return error;
+}
+
+export function failureOf({ code, message, reason }: Problem, isUnknown: boolean): KvorumError {
+  return failure(code, message, isUnknown, { reason });
 }

@@ -17,8 +17,8 @@ import type {
   Problem,
   Served,
 } from '@kvorum/common';
-import { Arena, encodeCommands, failureText, KvorumError, nodeName, operationTypes } from '@kvorum/common';
-import { breachText, checkInvariant, reasonOf } from '@kvorum/common/internal';
+import { Arena, encodeCommands, KvorumError, nodeName, operationTypes } from '@kvorum/common';
+import { checkInvariant, problemOfFailure } from '@kvorum/common/internal';
 import type { Channels } from '../routing/channels.ts';
 import type { GroupChannel } from '../state/group-channel.ts';
 import { mark } from '../marks.ts';
@@ -32,7 +32,7 @@ import { resultFor, standInFor } from './stand-in.ts';
 import type { Call, Task } from '../state/task.ts';
 import { beginAttempt, hasUnrefusedSend, isOpen, isUnderWay, openOf, reservationOf } from '../state/task.ts';
 import type { Tasks } from './tasks.ts';
-import { failure } from './tasks.ts';
+import { failure, failureOf } from './tasks.ts';
 
 type Results = Extract<GroupReply, { type: 'results' }>;
 
@@ -147,7 +147,7 @@ export class WritePath {
       if (task.place !== undefined && task.maybeApplied) return this.#failOnExpiredSession(task);
       task.place = undefined;
       const retry = (refusal?: Problem): void =>
-        refusal === undefined ? this.#host.attempt(task) : this.#tasks.fail(task, refusal.code, refusal.message);
+        refusal === undefined ? this.#host.attempt(task) : this.#tasks.refuse(task, refusal);
       channel.waiting.add(retry);
       task.stopWaiting = () => channel.waiting.delete(retry);
       this.#sessions.open(channel);
@@ -206,9 +206,9 @@ export class WritePath {
 
   /** Sends the stand-in for a refused write. Returns false if the refusal needs none. */
   #sendStandIn(task: Task, call: Call, refused: Refused): boolean {
-    const standIn = reasonOf(refused) === 'quota' ? standInFor(call.operation, task.maybeApplied) : undefined;
+    const standIn = refused.reason === 'quota' ? standInFor(call.operation, task.maybeApplied) : undefined;
     if (standIn === undefined) return false;
-    task.overQuota ??= { write: call.operation, message: refused.message };
+    task.overQuota ??= { write: call.operation, refusal: refused };
     task.calls = [call];
     call.operation = standIn;
     this.#host.attempt(task);
@@ -244,20 +244,13 @@ export class WritePath {
     this.#channels.observe(channel, reply);
     if (task.overQuota !== undefined && result.type !== 'failed') {
       const own = resultFor(task.overQuota.write, result);
-      return this.#tasks.end(
-        call,
-        own ? { ...reply, result: own } : failure('too-large', task.overQuota.message, false),
-      );
+      return this.#tasks.end(call, own ? { ...reply, result: own } : failureOf(task.overQuota.refusal, false));
     }
     if (result.type !== 'failed') return this.#tasks.end(call, reply);
     // Only protocols with a log run the other commands, and there a retry gets the result of the first execution.
     const isUnknown = task.maybeApplied && operationTypes.has(call.operation.type);
-    const { code, breach } = result;
-    const error = failure(
-      code,
-      breach === undefined ? failureText(code, this.#routes.layout) : breachText(breach),
-      isUnknown,
-    );
+    const { breach } = result;
+    const error = failureOf(problemOfFailure(result, this.#routes.layout), isUnknown);
     this.#tasks.end(call, breach === undefined ? error : Object.assign(error, { key: breach.key.slice() }));
   }
 }

@@ -107,6 +107,6 @@ export function connectionLost({ detail }: KvorumError): KvorumError {
 export function errorOf(answer: Answer): KvorumError {
   if (answer.type === 'lost') return new KvorumError('unavailable', answer.reason);
   const { body } = answer;
-  if (body.type === 'refused') return new KvorumError(body.code, body.message);
+  if (body.type === 'refused') return new KvorumError(body.code, body.message, { reason: body.reason });
   return new KvorumError('bad-request', `unexpected reply type from the server: ${body.type}`);
 }

@@ -11,6 +11,7 @@ import type {
   KvorumError,
   Layout,
   NodeId,
+  Problem,
   Query,
   ScanQuery,
   Served,
@@ -139,7 +140,7 @@ export interface Task {
   /** A request with the commands that no node has refused. The invariants hold `maybeApplied` against it. @internal */
   unrefused: PendingRequest | undefined;
   /** The write that a quota has refused, while its stand-in is in flight; see stand-in.ts. @internal */
-  overQuota?: { readonly write: Operation; readonly message: string } | undefined;
+  overQuota?: { readonly write: Operation; readonly refusal: Problem } | undefined;
   attempts: number;
   /** The number of immediate retries since the last back-off. */
   atOnce: number;

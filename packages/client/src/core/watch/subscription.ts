@@ -31,7 +31,7 @@ import type {
 } from '@kvorum/common';
 import { copyBytes, decodeChanges, KvorumError } from '@kvorum/common';
 import type { LargeCommit } from '@kvorum/common/internal';
-import { checkInvariant, countsOf, hasPhrase, splitsOf } from '@kvorum/common/internal';
+import { checkInvariant, countsOf, errorOf, hasPhrase, splitsOf } from '@kvorum/common/internal';
 import type { Answer, ReplyStream } from '../links/node-link.ts';
 import type { ResetReason } from './followed-group.ts';
 import { FollowedGroup } from './followed-group.ts';
@@ -395,7 +395,7 @@ export class Subscription {
     if (!this.#streams.has(stream)) return;
     if (answer.type === 'reply') {
       const { body } = answer;
-      const refusal = body.type === 'refused' ? new KvorumError(body.code, body.message) : undefined;
+      const refusal = body.type === 'refused' ? errorOf(body) : undefined;
       if (refusal !== undefined && this.#isPermanent(refusal, stream)) return this.fail(refusal);
       this.#onPushed(stream, body, 0);
     }

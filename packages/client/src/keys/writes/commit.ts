@@ -14,6 +14,7 @@ import type {
   TransactionOperation,
 } from '@kvorum/common';
 import { drawLeaseId, KvorumError, withIdempotency } from '@kvorum/common';
+import { errorOf } from '@kvorum/common/internal';
 import { admissionProblem, homeKey } from '../../core/data-path/admission.ts';
 import { throwAsNotApplied } from '../../core/steps/errors.ts';
 import { badRequest, checkSignal } from '../../calls/options/arguments.ts';
@@ -139,7 +140,7 @@ async function prepareLeases(
 ): Promise<void> {
   // A command that will be refused must not extend a lease to another group.
   const problem = admissionProblem({ operation: command, address: undefined }, layout);
-  if (problem !== undefined) throw new KvorumError(problem.code, problem.message);
+  if (problem !== undefined) throw errorOf(problem);
   const parts = new Map<string, Promise<unknown>>();
   for (const operation of command.operations) {
     const [lease, { group, address }] = [leaseOf(operation), Partition.ofKey(layout, operation.key)];

@@ -4,6 +4,7 @@
  */
 import type { MessagePort } from 'node:worker_threads';
 import { parentPort, receiveMessageOnPort } from 'node:worker_threads';
+import { overLimit } from '@kvorum/common/internal';
 import { load } from 'lua-redis-wasm';
 import { hasScript } from '../../commands/request.ts';
 import type { DraftHost, Stored } from '../../data/draft-host.ts';
@@ -18,7 +19,7 @@ import { ReadAhead } from './read-ahead.ts';
 import type { ReadAnswer, ReadRequest, ThreadOutcome, ThreadTask } from './thread-protocol.ts';
 import { HAS_ASSUMED, IS_WAITING, STEP } from './thread-protocol.ts';
 
-const TOO_LONG = { type: 'failed', code: 'too-large', message: 'the commands take too long together' } as const;
+const TOO_LONG = { type: 'failed', ...overLimit('request-size', 'the commands take too long together') } as const;
 
 const port = parentPort as MessagePort;
 const readAhead = new ReadAhead();

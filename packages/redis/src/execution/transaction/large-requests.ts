@@ -61,6 +61,7 @@ export class LargeRequests {
       throw new KvorumError(
         'too-large',
         `the request exceeds ${limits.requestBytesMax} bytes; split it, or raise --memory`,
+        { reason: 'request-size' },
       );
     const { client, account, services, answerCommand } = host.store;
     const sharesThread = !arePlain(steps) && carryLongValue(steps);

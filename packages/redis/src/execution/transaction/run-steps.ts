@@ -4,6 +4,7 @@
  * Stateless.
  */
 import { KvorumError } from '@kvorum/common';
+import { errorOf } from '@kvorum/common/internal';
 import type { RunLimits } from '../../limits.ts';
 import type { Refused } from '../failures.ts';
 import type { Batch, Done, Outcome, Stopped } from '../run-batch.ts';
@@ -37,8 +38,7 @@ export async function runSteps(
     }
     if (outcome.type === 'done') holdReplies(outcome.replies.reduce((sum, { length }) => sum + length, 0));
     if (outcome.type === 'done' || outcome.type === 'stopped') return outcome;
-    if (outcome.type === 'failed')
-      return { type: 'refused', cause: new KvorumError(outcome.code, outcome.message), used: outcome.used };
+    if (outcome.type === 'failed') return { type: 'refused', cause: errorOf(outcome), used: outcome.used };
     if (performance.now() > deadlineMs)
       throw new KvorumError('busy', `reading its keys took more than ${runners.limits.retryMs / 1000} s`);
     if (outcome.type === 'unread') await read(outcome.needs);

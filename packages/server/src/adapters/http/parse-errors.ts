@@ -7,7 +7,7 @@
 import type { ServerResponse } from 'node:http';
 import { maxHeaderSize, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { reasonOf } from '@kvorum/common/internal';
+import type { ErrorReason } from '@kvorum/common';
 
 interface ParseError extends Error {
   readonly code?: string;
@@ -15,7 +15,7 @@ interface ParseError extends Error {
   readonly rawPacket?: Buffer;
 }
 
-type Explanation = readonly [status: number, code: string, error: string];
+type Explanation = readonly [status: number, code: string, error: string, reason?: ErrorReason];
 
 /**
  * How long further input is discarded. Closing a connection that is still sending resets it, and the client may lose
@@ -67,8 +67,7 @@ function answerAndLinger(socket: Duplex, error: ParseError): void {
 }
 
 function answerTo(failure: ParseError): string {
-  const [status, code, error] = explain(failure);
-  const reason = reasonOf({ code, message: error });
+  const [status, code, error, reason] = explain(failure);
   const body = `${JSON.stringify({ error, code, reason, outcome: 'not-applied' })}\n`;
   const head = [
     `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`,
@@ -89,9 +88,14 @@ function explain({ code, reason = 'malformed', rawPacket }: ParseError): Explana
     case TIMEOUT:
       return [408, 'request-timeout', 'the request took too long to arrive; send it again'];
     case 'HPE_HEADER_OVERFLOW':
-      return [431, 'too-large', `the URL and headers exceed ${maxHeaderSize} bytes; shorten them, or remove cookies`];
+      return [
+        431,
+        'too-large',
+        `the URL and headers exceed ${maxHeaderSize} bytes; shorten them, or remove cookies`,
+        'request-size',
+      ];
     case 'HPE_CHUNK_EXTENSIONS_OVERFLOW':
-      return [413, 'too-large', 'the chunk extensions are too large; send the body without them'];
+      return [413, 'too-large', 'the chunk extensions are too large; send the body without them', 'request-size'];
     case 'HPE_PAUSED_H2_UPGRADE':
       return bad('this server does not support HTTP/2; use HTTP/1.1');
     case 'HPE_INVALID_EOF_STATE':

@@ -6,7 +6,7 @@
  * validity. After the last stage, the write enters the replica's bounded queue (log-replica.ts).
  */
 import type { ExecuteRequest, GroupRequest, OperationType } from '@kvorum/common';
-import { refusal } from '../messages/replies.ts';
+import { refusalOf } from '../messages/replies.ts';
 import type { NextStage, Waiter } from '../messages/waiter.ts';
 import type { DiskGuard } from './disk-space/disk-guard.ts';
 import type { MemoryGuard } from './memory/memory-guard.ts';
@@ -46,7 +46,7 @@ function stagesOf(host: FeatureHost, { transactions, memory, disk, quotas }: Gua
         const verdict = replica.cuts.judge(request, type);
         if (verdict === undefined) next(request, waiter);
         else if (verdict === 'outdated') replica.submit(request, waiter);
-        else waiter.reply(refusal(verdict.code, verdict.message));
+        else waiter.reply(refusalOf(verdict));
       },
     },
     // 2. The coordinator takes a transaction across groups, and a participant's inquiry about one.

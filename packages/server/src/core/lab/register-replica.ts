@@ -34,7 +34,7 @@ import type {
   Term,
 } from '@kvorum/consensus';
 import { invariant } from '@kvorum/consensus';
-import { noAnswer, refusal } from '../messages/replies.ts';
+import { noAnswer, refusal, refusalOf } from '../messages/replies.ts';
 import { notAdmitted, Sessions } from '../state/sessions.ts';
 import { decodeStored } from '../storage/storage-ports.ts';
 import type { HardStateFormat } from '../replication/log-protocol.ts';
@@ -246,8 +246,7 @@ export class RegisterReplica<T extends RegisterTypes> implements Replica {
     if (admission.type === 'done') {
       this.#reply(ticket, this.#result(admission.result));
     } else if (admission.type !== 'execute') {
-      const { code, message } = notAdmitted[admission.type];
-      this.#reply(ticket, refusal(code, message));
+      this.#reply(ticket, refusalOf(notAdmitted[admission.type]));
     } else {
       const operation: RegisterOperation = {
         key: command.key,

@@ -1,6 +1,9 @@
 /** Builds the replies and refusals of a node. A refusal's code tells the client what it may do next. */
-import type { GroupId, GroupReply, Layout, NodeId, Served } from '@kvorum/common';
+import type { ErrorCode, ErrorReason, GroupId, GroupReply, Layout, NodeId, Problem, Served } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
+import type { LimitCode } from '@kvorum/common/internal';
+import { isStrictMode, overLimit, reasonCodes, reasonInText } from '@kvorum/common/internal';
+import { invariant } from '@kvorum/consensus';
 import type { AppliedReply } from '../state/group-state.ts';
 
 export type Refused = Extract<GroupReply, { type: 'refused' }>;
@@ -12,8 +15,23 @@ export interface ReplySink {
   reply(ticket: number, reply: GroupReply): void;
 }
 
-export function refusal(code: Refused['code'], message: string): Refused {
-  return { type: 'refused', code, message, leader: 0, epoch: 0 };
+/** A refusal for a limit needs a reason, and so is made by `limitRefusal`. */
+export function refusal(code: Exclude<ErrorCode, LimitCode>, message: string): Refused {
+  return refusalOf({ code, message });
+}
+
+export function limitRefusal(reason: ErrorReason, message: string): Refused {
+  if (isStrictMode())
+    invariant(
+      reasonInText(reasonCodes[reason], message) === reason,
+      'a client of release 0.8 finds the reason in the message',
+    );
+  return refusalOf(overLimit(reason, message));
+}
+
+export function refusalOf({ code, message, reason }: Problem): Refused {
+  const refused = { type: 'refused', code, message, leader: 0, epoch: 0 } as const;
+  return reason === undefined ? refused : { ...refused, reason };
 }
 
 /** Converts the outcome of an applied command into the reply for its client. */

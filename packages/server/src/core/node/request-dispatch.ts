@@ -16,7 +16,7 @@ import type { JoinRequestHost } from './lifecycle/join-requests.ts';
 import { answerJoinRequest } from './lifecycle/join-requests.ts';
 import type { ClientDirectory } from './node-options.ts';
 import type { Waiter } from '../replication/group-replica.ts';
-import { refusal, wrongGroup } from '../messages/replies.ts';
+import { refusal, refusalOf, wrongGroup } from '../messages/replies.ts';
 import type { ClientLink, Responder } from '../requests/client-endpoint.ts';
 import type { Scrub } from '../storage/scrub.ts';
 import { namesAttachments } from '../state/attachments/page-rights.ts';
@@ -177,7 +177,7 @@ export class RequestDispatcher {
     }
     const refused = access.authorize(link, body);
     if (refused !== undefined || request.type !== 'execute') return refused;
-    return keepsPagesOwned(prefixes, request.commands) ? undefined : refusal(NO_OWNER.code, NO_OWNER.message);
+    return keepsPagesOwned(prefixes, request.commands) ? undefined : refusalOf(NO_OWNER);
   }
 
   #startScrub(link: ClientLink): ReplyBody {

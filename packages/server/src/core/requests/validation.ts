@@ -37,7 +37,7 @@ import {
 } from '@kvorum/common';
 import { definitionOf, groupsOfSteps, layoutAfter, splitsOf } from '@kvorum/common/internal';
 import { soleCommand } from '../messages/sole-command.ts';
-import { refusal, wrongGroup } from '../messages/replies.ts';
+import { limitRefusal, refusal, refusalOf, wrongGroup } from '../messages/replies.ts';
 import { isExemptFromSplits } from '../state/splits/other-splits.ts';
 import type { RouterHost } from './router-host.ts';
 
@@ -135,7 +135,7 @@ export class RequestValidator {
   #checkBatch(what: string, count: number, bytes: number, group: GroupId, layout: Layout): GroupReply | undefined {
     if (bytes > COMMAND_BYTES_PER_REQUEST_MAX) {
       const message = `the ${count} ${what}s have ${bytes} bytes; the limit for a batch is ${COMMAND_BYTES_PER_REQUEST_MAX}`;
-      return refusal('too-large', message);
+      return limitRefusal('request-size', message);
     }
     // Register protocols serve each operation separately, and one may take much longer than another.
     const protocol = layout.groups[group]?.protocol ?? '';
@@ -150,7 +150,7 @@ export class RequestValidator {
     const unavailable = this.#checkSupported(group, layout, operation.type);
     if (unavailable !== undefined) return unavailable;
     const problem = operationProblem(operation, this.#host.settings.limits) ?? spanProblem(layout, operation);
-    if (problem !== undefined) return refusal(problem.code, problem.message);
+    if (problem !== undefined) return refusalOf(problem);
     const key = routingKey(operation);
     if (key !== undefined && groupOfKey(layout, key) !== group) {
       return wrongGroup(layout, `the key is not in group ${group}`);
@@ -162,7 +162,7 @@ export class RequestValidator {
       layout,
       revisionMax: revisionCap(this.#host.clock),
     });
-    return misplaced && refusal(misplaced.code, misplaced.message);
+    return misplaced && refusalOf(misplaced);
   }
 
   /** Refuses an operation that the group's protocol does not implement. */

@@ -29,7 +29,7 @@ import type { SplitFacts } from '../../layout/split.ts';
 import { layoutRecord } from '../membership/identity.ts';
 import type { Member, ThisNode } from '../membership/member.ts';
 import type { NodeCaller } from '../peers/node-caller.ts';
-import { refusal } from '../../messages/replies.ts';
+import { refusal, refusalOf } from '../../messages/replies.ts';
 import type { Arrivals } from './arrivals.ts';
 import { examineSpare } from './examine-spare.ts';
 import type { Planning } from './planning.ts';
@@ -246,7 +246,7 @@ export class ChangeRequests {
       (plan) => applyChange(base, change, view, plan),
       isWanted,
       (result) => {
-        if ('refusal' in result) answer(refusal(result.refusal.code, result.refusal.message));
+        if ('refusal' in result) answer(refusalOf(result.refusal));
         else if (dryRun) answer({ type: 'layout', layout: result.layout });
         else if (local.groups !== groups || groups.layout !== base)
           this.#attempt(change, dryRun, answer, retry, isWanted);

@@ -6,7 +6,7 @@ import { clusterVersionOf, formatAddress, isSameAddress, isZone, parseAddress } 
 import { statusFieldsOf } from '@kvorum/common/internal';
 import type { Spare } from '../../layout/roster.ts';
 import type { CallResult } from '../peers/node-caller.ts';
-import { refusal } from '../../messages/replies.ts';
+import { refusalOf } from '../../messages/replies.ts';
 
 /** Keeps a refusal within its size on the wire. */
 const QUOTE_LENGTH_MAX = 100;
@@ -17,7 +17,7 @@ const ID = /^[\x21-\x7e]{1,64}$/;
  */
 export function examineSpare(layout: Layout, member: Address, address: Address, result: CallResult): Spare | ReplyBody {
   const refuse = (code: ErrorCode, reason: string): ReplyBody =>
-    refusal(code, `cannot add ${formatAddress(address)}: ${reason}`);
+    refusalOf({ code, message: `cannot add ${formatAddress(address)}: ${reason}` });
   const join = `-s ${formatAddress(member)}`;
   const upgrade = 'it runs another release of Kvorum; install the release that the members run';
 

@@ -23,7 +23,7 @@ import { METADATA_GROUP, nodeName } from '@kvorum/common';
 import { DISK_REFUSAL } from '@kvorum/common/internal';
 import type { PeerMessageOf } from '../../messages/peer-protocol.ts';
 import type { Refused } from '../../messages/replies.ts';
-import { refusal } from '../../messages/replies.ts';
+import { limitRefusal, refusal } from '../../messages/replies.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import type { NextStage, Waiter } from '../../messages/waiter.ts';
 import { growingCommands, onlyDeletes } from '../../state/growing-commands.ts';
@@ -266,8 +266,8 @@ export class DiskGuard {
         ? `${nodeName(node)} (${describeBytes(space.freeBytes)} free, the reserve is ${describeBytes(space.reserveBytes)})`
         : nodeName(node);
     const disks = `${low.length === 1 ? 'the disk of' : 'the disks of'} ${low.map(describe).join(', ')}`;
-    return refusal(
-      'too-large',
+    return limitRefusal(
+      'disk',
       `${DISK_REFUSAL}: ${disks} ${low.length === 1 ? 'is' : 'are'} full, so group ${group} takes no writes that add data; ` +
         'delete keys or free disk space, and writes resume automatically',
     );

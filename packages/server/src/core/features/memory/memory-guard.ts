@@ -19,7 +19,7 @@ import type { CommandCursor, ExecuteRequest, GroupId } from '@kvorum/common';
 import { METADATA_GROUP, nodeName, RETRY_AFTER_MS_MAX } from '@kvorum/common';
 import { shareOf } from '@kvorum/common/internal';
 import type { Refused } from '../../messages/replies.ts';
-import { refusal } from '../../messages/replies.ts';
+import { limitRefusal, refusal } from '../../messages/replies.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import { growingCommands } from '../../state/growing-commands.ts';
 import type { MemberBudgets } from './member-budgets.ts';
@@ -74,7 +74,8 @@ export class MemoryGuard {
       const node = fullHost === undefined ? 'the leader' : `member ${nodeName(fullHost)}`;
       const message = `${node} of group ${group} is out of memory; ${remedy}, or raise --memory`;
       // An index works without a registration, so its client must not wait for one.
-      if (cursor.type === 'index-register') return refusal('too-large', `the index cannot be registered: ${message}`);
+      if (cursor.type === 'index-register')
+        return limitRefusal('table-full', `the index cannot be registered: ${message}`);
       return refusal('busy', message);
     }
     return undefined;

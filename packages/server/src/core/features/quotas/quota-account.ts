@@ -29,7 +29,7 @@ import type { GroupId } from '@kvorum/common';
 import type { GroupUse, Quota, QuotaStatus, Use } from '@kvorum/common/internal';
 import { addUse, noUse, pluralize, QUOTA_REFUSAL, showSize } from '@kvorum/common/internal';
 import type { Refused } from '../../messages/replies.ts';
-import { refusal } from '../../messages/replies.ts';
+import { limitRefusal } from '../../messages/replies.ts';
 
 /** One round of queries to all data groups. */
 export interface Survey {
@@ -253,6 +253,6 @@ export class QuotaAccount {
     const use = `${JSON.stringify(this.prefix)} holds ${show(this.#found.stored[measure])}`;
     const limit = `its limit of ${show(this.#limitOf(measure))} has no room for ${show(added)} more`;
     const remedy = 'delete keys, or raise the limit with "kvorum cluster set quota"';
-    return refusal('too-large', `${QUOTA_REFUSAL}: the prefix ${use}, and ${limit}; ${remedy}`);
+    return limitRefusal('quota', `${QUOTA_REFUSAL}: the prefix ${use}, and ${limit}; ${remedy}`);
   }
 }

@@ -17,7 +17,7 @@ import type { GroupId, GroupReply, NodeId } from '@kvorum/common';
 import { nodeName } from '@kvorum/common';
 import { dataGroups, splitsOf } from '@kvorum/common/internal';
 import type { Refused } from '../../messages/replies.ts';
-import { refusal } from '../../messages/replies.ts';
+import { refusal, refusalOf } from '../../messages/replies.ts';
 import type { PinnedCommit, PinReply } from '../../messages/pin-protocol.ts';
 import type { SnapshotHost } from './snapshot-host.ts';
 import { pauseMsMax } from './snapshot-host.ts';
@@ -70,7 +70,7 @@ export class Barrier {
     // A duplicate of `pause` has made a second pin.
     if (reply.pin !== (this.pins.get(from) ?? reply.pin))
       return this.#host.send(from, { step: 'drop', pin: reply.pin });
-    if (reply.step === 'refused') return this.#end(refusal(reply.code, reply.message));
+    if (reply.step === 'refused') return this.#end(refusalOf(reply));
     if (this.#phase !== (reply.step === 'pinned' ? 'pinning' : 'confirming') || !this.#awaited.delete(from)) return;
     if (reply.step === 'pinned') {
       this.pins.set(from, reply.pin);

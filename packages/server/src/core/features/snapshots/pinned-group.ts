@@ -10,7 +10,7 @@
  */
 import type { GroupReply, Served } from '@kvorum/common';
 import { isIndexQuery } from '@kvorum/common/internal';
-import { refusal } from '../../messages/replies.ts';
+import { refusal, refusalOf } from '../../messages/replies.ts';
 import { answerIndexQuery } from '../../state/indexes/index-answers.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
 import { answerWithLifetimes } from '../../state/key-value/answer-with-lifetimes.ts';
@@ -66,7 +66,7 @@ export class PinnedGroup {
   }
 
   read(query: SnapshotRead['query']): GroupReply {
-    if (this.#hasExclusiveRestore) return refusal(RESTORE_UNFINISHED.code, RESTORE_UNFINISHED.message);
+    if (this.#hasExclusiveRestore) return refusalOf(RESTORE_UNFINISHED);
     const { served } = this;
     if (isIndexQuery(query)) {
       const hasStaleLists = this.#copy.intents.length > 0;

@@ -51,11 +51,11 @@ import type {
   TransactionOutcome,
   Verdict,
 } from '@kvorum/common/internal';
-import { extended, layoutAfter, NARROW, reasonOf, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
+import { extended, layoutAfter, NARROW, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
 import { mark } from '../../support/marks.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { nodeRequest, soleOutcome } from '../../messages/sole-command.ts';
-import { notLeader, refusal } from '../../messages/replies.ts';
+import { notLeader, refusal, refusalOf } from '../../messages/replies.ts';
 import { mergeOutcomes } from '../../state/commands/merge-outcomes.ts';
 import type { Finisher } from './finisher.ts';
 import type { DecideRequest } from './intent-uses.ts';
@@ -271,7 +271,8 @@ export class Coordination {
     const after = Math.max(this.#transaction.request.after, ...intents.map(({ revision }) => revision));
     this.#submit(command, after, intentUses, (reply) => {
       const result = soleOutcome(reply);
-      if (result.type === 'refused' && (result.code === 'conflict' || isOverQuota(result))) return this.#abort(result);
+      if (result.type === 'refused' && (result.code === 'conflict' || result.reason === 'quota'))
+        return this.#abort(result);
       const isUnknown = result.type === 'refused' && result.code === 'outcome-unknown';
       attempts[isUnknown ? 'unknown' : result.type === 'refused' ? 'aborted' : 'decided'].add(1);
       // Rule 4. The verdict may be the stored one of an earlier request.
@@ -298,12 +299,12 @@ export class Coordination {
     mark(isConflict ? 'transaction-conflict' : 'transaction-aborted');
     attempts[isConflict ? 'conflict' : 'aborted'].add(1);
     for (const { intent } of this.#votes.values()) finisher.abort(intent);
-    if (this.#kind === undefined && isOverQuota(problem)) {
+    if (this.#kind === undefined && problem.reason === 'quota') {
       // The ordered attempt waits for the intents that were just dropped.
       [this.#kind, this.#attempts] = ['netted', 1];
       this.attempt();
     } else if (!isConflict || this.#attempts === ATTEMPTS_MAX)
-      this.#refuse(refusal(isConflict ? 'busy' : problem.code, problem.message));
+      this.#refuse(isConflict ? refusal('busy', problem.message) : refusalOf(problem));
     else if (this.#attempts > 1 && this.#transaction.command.yields) this.#yield();
     else if (this.#attempts > 1) this.#awaitGaps();
     else this.attempt();
@@ -369,10 +370,6 @@ export class Coordination {
     const plain = { ...request, after, commands };
     host.admit(home, intentUses === undefined ? plain : extended(plain, { intentUses }), { reply });
   }
-}
-
-function isOverQuota(problem: Problem): boolean {
-  return reasonOf(problem) === 'quota';
 }
 
 /** Gives a coordinator's request the sender of the client's. */

@@ -34,7 +34,7 @@ import { isSlackCheck, layoutAfter, showSize, splitsOf, TRANSACTION_PARTS_MAX } 
 import { mark } from '../../support/marks.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { nodeRequest, soleCommand, soleOutcome } from '../../messages/sole-command.ts';
-import { notLeader, refusal } from '../../messages/replies.ts';
+import { limitRefusal, notLeader, refusal, refusalOf } from '../../messages/replies.ts';
 import { NO_OWNER, PageOwners } from '../../state/attachments/owned-pages.ts';
 import type { CoordinationDependencies } from './coordination.ts';
 import { lateVoteHandler, onBehalfOf, voteIn } from './coordination.ts';
@@ -148,7 +148,7 @@ export class LargeCoordination {
     const group = groupOfKey(layoutAfter(host.layout(), this.#splits), key);
     const bytes = this.#bytes + request.commands.weight + STEP_BYTES * (checks.length + operations.length);
     const limit = this.#limitExceededBy(group, bytes);
-    if (limit !== undefined) return this.#fail({ code: 'too-large', message: `the transaction exceeds ${limit}` });
+    if (limit !== undefined) return this.#abort(limitRefusal('request-size', `the transaction exceeds ${limit}`));
     const [home, base, ageMs] = [this.#home.group, this.base, Math.floor(host.clock.monotonicMs() - this.#startMs)];
     const command = { type: 'prepare', kind: 'part', key, home, base, ageMs, checks, operations } as const;
     const reply = (answer: GroupReply): void => {
@@ -238,8 +238,8 @@ export class LargeCoordination {
     for (const waiter of waiters) waiter.reply(reply);
   }
 
-  #fail({ code, message }: Problem): void {
-    this.#abort(refusal(code, message));
+  #fail(problem: Problem): void {
+    this.#abort(refusalOf(problem));
   }
 
   #abort(reply?: GroupReply): void {

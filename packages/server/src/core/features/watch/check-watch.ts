@@ -6,7 +6,7 @@ import { groupOfKey, METADATA_GROUP, NO_KEY } from '@kvorum/common';
 import { keyValueProblem, layoutAfter } from '@kvorum/common/internal';
 import type { ProtocolTable } from '../../replication/replication-protocol.ts';
 import { protocolOf } from '../../replication/replication-protocol.ts';
-import { refusal, wrongGroup } from '../../messages/replies.ts';
+import { refusal, refusalOf, wrongGroup } from '../../messages/replies.ts';
 
 /** Returns the refusal of an invalid request, or undefined for a valid one. */
 export function checkWatch(
@@ -24,7 +24,7 @@ export function checkWatch(
   const problem = keysOf(target)
     .map((key) => keyValueProblem(key, 0, limits))
     .find(Boolean);
-  if (problem !== undefined) return refusal(problem.code, problem.message);
+  if (problem !== undefined) return refusalOf(problem);
   if (groups.length === 0 || new Set(groups.map(({ group }) => group)).size < groups.length) {
     return refusal('bad-request', 'a watch must name at least one group, and no group twice');
   }

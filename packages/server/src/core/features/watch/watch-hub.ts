@@ -24,7 +24,7 @@ import { Holdings } from '@kvorum/common/internal';
 import { instantOf } from '../../support/instant.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import type { Refused } from '../../messages/replies.ts';
-import { refusal } from '../../messages/replies.ts';
+import { limitRefusal, refusal, refusalOf } from '../../messages/replies.ts';
 import type { Responder } from '../../requests/responder.ts';
 import { ChangeRing } from './change-ring.ts';
 import type { ChangeSink } from '../../state/change-sink.ts';
@@ -218,10 +218,10 @@ export class WatchHub implements WatchOwner {
     const { watchesPerConnectionMax } = this.#host.settings.limits;
     if (responder.credit === 0) return refusal('bad-request', 'a watch is a stream and needs initial credit');
     if (request.groups.some(({ group }) => this.#groups.get(group)?.refuses(request.target) === true))
-      return refusal(RESTORE_UNFINISHED.code, RESTORE_UNFINISHED.message);
+      return refusalOf(RESTORE_UNFINISHED);
     if ((this.#countsOf(request.target).get(link) ?? 0) >= watchesPerConnectionMax) {
       const message = `the connection has reached its limit of ${watchesPerConnectionMax} watches; ${REMEDY}`;
-      return refusal('limit-exceeded', message);
+      return limitRefusal('watches', message);
     }
     for (let limit = this.#limitReachedBy(request); limit !== undefined; limit = this.#limitReachedBy(request)) {
       const refused = refusal('busy', `the node has reached its limit of ${limit}; ${REMEDY}`);

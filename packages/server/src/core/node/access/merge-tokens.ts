@@ -17,7 +17,7 @@ import { equalBytes, TOKEN_TABLE_BYTES_MAX, TOKENS_MAX } from '@kvorum/common';
 import type { HashedToken, SkippedToken, TokenMerge, TokenSet } from '@kvorum/common/internal';
 import { fingerprintOf, revocationsOf, REVOKED_TOKENS_MAX, SEEDED_TOKENS_MAX } from '@kvorum/common/internal';
 import type { Refused } from '../../messages/replies.ts';
-import { refusal } from '../../messages/replies.ts';
+import { limitRefusal } from '../../messages/replies.ts';
 import type { TokenTable } from './token-table.ts';
 import { encodeTable } from './token-table.ts';
 
@@ -62,7 +62,7 @@ export function mergeTokens(
   const bytes = encodeTable({ ...table, tokens, revoked: [], seeded: [] }).length;
   if (tokens.length > TOKENS_MAX || bytes > TOKEN_TABLE_BYTES_MAX - RESERVED_BYTES) {
     const message = `the token table cannot hold ${tokens.length} tokens of ${bytes} bytes; revoke unused tokens of this cluster`;
-    return refusal('too-large', message);
+    return limitRefusal('table-full', message);
   }
 
   // If the list overflows, the backup's revocations go first, unless they have removed a token here.

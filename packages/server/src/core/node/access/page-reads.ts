@@ -8,7 +8,7 @@
 import type { GroupId, GroupReply, GroupRequest, Layout, Version, Versioned } from '@kvorum/common';
 import { groupOfKey, isReadReply } from '@kvorum/common';
 import { lineageOf } from '@kvorum/common/internal';
-import { refusal } from '../../messages/replies.ts';
+import { refusalOf } from '../../messages/replies.ts';
 import type { Waiter } from '../../messages/waiter.ts';
 import type { Attachments } from '../../state/attachments/attachments.ts';
 import { attachmentsIn, coversOwner, FOREIGN_PAGES } from '../../state/attachments/page-rights.ts';
@@ -17,7 +17,7 @@ type Read = Extract<GroupRequest, { type: 'read' | 'local-read' }>;
 /** Reads a key. A failure goes to the waiter instead of `done`. */
 type Get = (key: Uint8Array, done: (found: Versioned | undefined) => void) => void;
 
-const FOREIGN = refusal(FOREIGN_PAGES.code, FOREIGN_PAGES.message);
+const FOREIGN = refusalOf(FOREIGN_PAGES);
 
 /** Returns the waiter to serve the request with. `submit` serves a further read on behalf of the same client. */
 export function checkingPageOwners(

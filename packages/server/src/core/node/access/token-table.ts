@@ -23,7 +23,7 @@ import {
   writeTokenSet,
 } from '@kvorum/common/internal';
 import type { Refused } from '../../messages/replies.ts';
-import { refusal } from '../../messages/replies.ts';
+import { limitRefusal, refusal } from '../../messages/replies.ts';
 
 export type Token = HashedToken;
 
@@ -60,8 +60,8 @@ export function withToken(table: TokenTable, token: Token): TokenTable | Refused
   // One slot is reserved for an initial admin token.
   if (next.tokens.length < TOKENS_MAX && encodeTable(next).length <= TOKEN_TABLE_BYTES_MAX - RESERVED_BYTES)
     return next;
-  return refusal(
-    'too-large',
+  return limitRefusal(
+    'table-full',
     `the token table is full with ${table.tokens.length} tokens; revoke expired or unused ones`,
   );
 }

@@ -17,7 +17,7 @@
 import type { GroupReply, GroupRequest, Version } from '@kvorum/common';
 import type { PrepareCommand } from '@kvorum/common/internal';
 import { mark } from '../../support/marks.ts';
-import { refusal } from '../../messages/replies.ts';
+import { refusal, refusalOf } from '../../messages/replies.ts';
 import type { Blocked } from '../../state/commands/conflicts.ts';
 import { CONFLICT } from '../../state/commands/conflicts.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
@@ -92,8 +92,7 @@ export class IntentWaits {
     if (prepare === undefined) return false;
     const wanted = this.#locksOf(prepare);
     if (!this.#wanted.conflictsWith(wanted)) return false;
-    if (prepare.ageMs === undefined || !this.#add(request, waiter, [wanted]))
-      waiter.reply(refusal(CONFLICT.code, CONFLICT.message));
+    if (prepare.ageMs === undefined || !this.#add(request, waiter, [wanted])) waiter.reply(refusalOf(CONFLICT));
     return true;
   }
 
@@ -213,7 +212,7 @@ function forClient(request: GroupRequest, blocked: GroupReply): GroupReply {
   mark('blocked-by-intent');
   if (blocked.type !== 'refused') return blocked;
   const code = isBatchOfGets(request) ? 'wrong-group' : request.type === 'local-read' ? 'behind' : blocked.code;
-  return refusal(code, blocked.message);
+  return refusalOf({ ...blocked, code });
 }
 
 function isBatchOfGets(request: GroupRequest): boolean {

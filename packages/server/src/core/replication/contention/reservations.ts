@@ -26,7 +26,7 @@ import type { Command, ExecuteRequest, GroupRequest, Served } from '@kvorum/comm
 import type { Reserved } from '@kvorum/common/internal';
 import { RESERVATION_MS } from '@kvorum/common/internal';
 import { mark } from '../../support/marks.ts';
-import { refusal } from '../../messages/replies.ts';
+import { refusalOf } from '../../messages/replies.ts';
 import { CONFLICT } from '../../state/commands/conflicts.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
 import type { Locks, NamedLocks } from '../../state/intents/lock-set.ts';
@@ -93,9 +93,9 @@ const RESERVED_BYTES_MAX = 1024 * 1024;
 const RESERVATIONS_MAX = 16_384;
 const SESSION_SHARE = 1 / 4;
 
-const IN_CONFLICT = refusal(CONFLICT.code, CONFLICT.message);
+const IN_CONFLICT = refusalOf(CONFLICT);
 const WAITS = { code: 'busy', message: 'a transaction has reserved the key; retry later' } as const;
-const HELD = refusal(WAITS.code, WAITS.message);
+const HELD = refusalOf(WAITS);
 
 export class Reservations {
   /** True from a request that names a reservation until `advance` finds nothing left. */
@@ -287,7 +287,7 @@ export class Reservations {
     )
       waiter.reply(IN_CONFLICT);
     else if (isBlocked.includes(false)) next(...refusePart(request, waiter, isBlocked, WAITS));
-    else if (this.#writeBytes >= this.#seat.limits.pendingBytesMax) waiter.reply(refusal(WAITS.code, WAITS.message));
+    else if (this.#writeBytes >= this.#seat.limits.pendingBytesMax) waiter.reply(refusalOf(WAITS));
     else {
       mark('waited-for-reservation');
       for (const key of new Set(commands.flatMap(conditionallyWrittenBy)))

@@ -19,7 +19,7 @@ import { mark } from '../../support/marks.ts';
 import { OVER_BUDGET, payloadBytes } from '../../messages/read-budget.ts';
 import { readerOfNode } from '../../messages/reader-id.ts';
 import type { ReplySink } from '../../messages/replies.ts';
-import { refusal } from '../../messages/replies.ts';
+import { refusal, refusalOf } from '../../messages/replies.ts';
 import type { GroupState } from '../../state/group-state.ts';
 import { hasNotSplitYet, hasSplitSince } from '../../state/splits/other-splits.ts';
 import { mayReadInRestore, RESTORE_UNFINISHED } from '../../state/restore-gate.ts';
@@ -360,8 +360,10 @@ export class ReadQueue {
 
   /** Another member may have made the cut that a local read needs. */
   #refusalOfOtherSplits({ type, group, splits = 0 }: GroupRequest): GroupReply {
-    const { code, message } = splits < this.#state.splits ? hasSplitSince(group) : hasNotSplitYet(group);
-    return refusal(code === 'busy' && type === 'local-read' ? 'unavailable' : code, message);
+    const problem = splits < this.#state.splits ? hasSplitSince(group) : hasNotSplitYet(group);
+    return problem.code === 'busy' && type === 'local-read'
+      ? refusal('unavailable', problem.message)
+      : refusalOf(problem);
   }
 
   /**
@@ -371,11 +373,11 @@ export class ReadQueue {
   #blockedReply(request: ReadRequest, reply: ReadReply): GroupReply | undefined {
     const { coordination } = this.#state;
     if (coordination?.hasExclusiveRestore === true && !mayReadInRestore(request.query))
-      return refusal(RESTORE_UNFINISHED.code, RESTORE_UNFINISHED.message);
+      return refusalOf(RESTORE_UNFINISHED);
     if (coordination?.isPlain !== false || coordination.intents.size === 0) return undefined;
     if (request.type === 'local-read' && request.floor === undefined) return undefined;
     const blocked = coordination.conflictOfRead(request.query, reply);
-    return blocked && { ...refusal(blocked.code, blocked.message), ...blocked };
+    return blocked && { ...refusalOf(blocked), ...blocked };
   }
 
   #replyTo(query: Query | GetBlock, served: Served, now: QueryTime): ReadReply {

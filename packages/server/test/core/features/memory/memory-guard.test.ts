@@ -1,6 +1,5 @@
 import type { Command } from '@kvorum/common';
 import { defaultLimits, encodeCommands, encodeUtf8, NO_EXPIRY } from '@kvorum/common';
-import { reasonOf } from '@kvorum/common/internal';
 import { expect, test, vi } from 'vitest';
 import { execute, grant, revoke, Rig } from '@kvorum/test-support/core/rig';
 import type { LogState } from '../../../../src/core/replication/applied-view.ts';
@@ -125,7 +124,8 @@ test('full memory refuses a new index to a token that has registered many, with 
   const replica = { applied: { leaseBytes: 0, coordination: group.state.coordination } };
   const reasonFor = (bucket: number, principal: number) => {
     const refused = guard.refusalOf(replica, { ...execute([register(bucket)]), group: 1, principal });
-    return refused && reasonOf(refused);
+    if (refused !== undefined) expect(refused.message).toMatch(/^the index cannot be registered/);
+    return refused?.reason;
   };
   for (let bucket = 1; bucket <= 1024; bucket += 1) group.run(register(bucket), 7);
   expect(reasonFor(0, 7)).toBeUndefined();

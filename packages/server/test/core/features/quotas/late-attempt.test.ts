@@ -2,11 +2,11 @@
 import { LargeTransaction, Requests } from '@kvorum/client/core/internal';
 import type { ExecuteRequest } from '@kvorum/common';
 import { decodeCommands, NO_EXPIRY } from '@kvorum/common';
-import { QUOTA_REFUSAL } from '@kvorum/common/internal';
+import { overLimit } from '@kvorum/common/internal';
 import { countingRandom } from '@kvorum/testing';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { b } from '@kvorum/test-support/core/values';
-import { refusal } from '../../../../src/core/messages/replies.ts';
+import { refusalOf } from '../../../../src/core/messages/replies.ts';
 import { Router } from '../../../../src/core/requests/router.ts';
 import { errorOf, SnapshotRig } from '../snapshots/snapshot-rig.ts';
 
@@ -18,7 +18,7 @@ function refuseRetry(when: string, isWrite: (command) => boolean): () => void {
   let deliver: ((done: () => void) => void) | undefined;
   const writes = ({ commands }: ExecuteRequest) => isWrite(decodeCommands(commands)[0].command);
   const spy = vi.spyOn(Router.prototype, 'submit').mockImplementation(function (request, forward, waiter) {
-    const refuse = () => waiter.reply(refusal('too-large', QUOTA_REFUSAL));
+    const refuse = () => waiter.reply(refusalOf(overLimit('quota', 'a wording that no pattern knows')));
     if (request.type !== 'execute' || !writes(request)) submit.call(this, request, forward, waiter);
     else if (deliver === undefined) deliver = (reply) => submit.call(this, request, true, { reply });
     else if (when === 'before') deliver(refuse);
