@@ -1,6 +1,8 @@
 /**
- * Uploads a stream of unknown length through two reused buffers. An upload that fails is aborted. The SDK's uploader
- * would copy each part into a new buffer, which takes half as much memory again.
+ * Uploads a stream of unknown length through two reused buffers. An upload that fails is aborted.
+ *
+ * The SDK's uploader would replace only the loop. It reads no input while it waits for a part, which ends the snapshot
+ * on a slow link, and it cannot send the MD5 of each part. So each of its requests would need a wrapper.
  */
 import crypto from 'node:crypto';
 import * as sdk from '@aws-sdk/client-s3';
