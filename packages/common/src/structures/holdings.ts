@@ -7,7 +7,9 @@
  *
  * Time is shared with two trees, of the waiting work and of the time that was lately used: see `takeLeast`.
  *
- * State: the tree. Invariants: a node's amount is the sum of the items below it; only the root can be empty.
+ * State: the items, and the tree from the first question about shares until the last item is gone. So a resource that is
+ * seldom used up does not pay for a tree. Invariants: a node's amount is the sum of the items below it; only the root
+ * can be empty.
  */
 
 /** A path in the tree. No holder's path is a prefix of another's. @internal */
@@ -28,13 +30,27 @@ class Holding<Item> {
   largest: string | undefined;
   /** The items of a leaf, oldest first. */
   readonly items = new Set<Item>();
+
+  /** Adds the amount and the count along the path below this node, and returns its leaf. */
+  change(path: Holder, amount: number, count: number, level = 0): Holding<Item> {
+    const key = path[level];
+    this.amount += amount;
+    this.count += count;
+    if (key === undefined) return this;
+    const child = this.children.get(key) ?? new Holding();
+    this.largest = undefined;
+    if (child.count + count === 0) this.children.delete(key);
+    else this.children.set(key, child);
+    return child.change(path, amount, count, level + 1);
+  }
 }
 
 const NOTHING: ReadonlySet<never> = new Set();
 
 /** @internal */
 export class Holdings<Item> {
-  readonly #root = new Holding<Item>();
+  #tree: Holding<Item> | undefined;
+  #total = 0;
   readonly #entries = new Map<Item, { readonly holder: Holder; readonly amount: number }>();
   readonly #allowanceOf: (key: string) => number;
 
@@ -43,45 +59,48 @@ export class Holdings<Item> {
     this.#allowanceOf = allowanceOf;
   }
 
-  /** Builds the tree from the current items, for a resource that needs shares only when it is used up. */
+  /** Weighs the current items, for a resource whose amounts are not recorded as they change. */
   static of<Item>(items: Iterable<Item>, weigh: (item: Item) => readonly [Holder, number]): Holdings<Item> {
     const holdings = new Holdings<Item>();
-    for (const item of items) {
-      const [holder, amount] = weigh(item);
-      if (amount > 0) holdings.set(item, holder, amount);
-    }
+    for (const item of items) holdings.set(item, ...weigh(item));
     return holdings;
   }
 
   get total(): number {
-    return this.#root.amount;
+    return this.#total;
   }
 
-  /** Sets the item's holder and amount, in place of any earlier ones. */
+  /** The items, in the order in which they were last set. */
+  items(): Iterable<Item> {
+    return this.#entries.keys();
+  }
+
+  amountOf(item: Item): number {
+    return this.#entries.get(item)?.amount ?? 0;
+  }
+
+  /** Sets the item's holder and amount, in place of any earlier ones. An amount of 0 deletes the item. */
   set(item: Item, holder: Holder, amount = 1): void {
-    this.delete(item);
+    if (amount === 0) return this.delete(item);
+    this.#remove(item);
     this.#entries.set(item, { holder, amount });
-    this.#change(holder, amount, 1).items.add(item);
+    this.#total += amount;
+    this.#tree?.change(holder, amount, 1).items.add(item);
   }
 
   delete(item: Item): void {
-    const entry = this.#entries.get(item);
-    if (entry === undefined) return;
-    this.#entries.delete(item);
-    this.#change(entry.holder, -entry.amount, -1).items.delete(item);
+    this.#remove(item);
+    if (this.#entries.size === 0) this.#tree = undefined;
   }
 
-  /** Increases the item's amount. */
+  /** Adds to the item's amount. */
   add(item: Item, holder: Holder, amount: number): void {
-    this.set(item, holder, amount + (this.#entries.get(item)?.amount ?? 0));
+    this.set(item, holder, amount + this.amountOf(item));
   }
 
   /** Halves every amount, and forgets the items that reach 0. */
   halve(): void {
-    for (const [item, { holder, amount }] of [...this.#entries]) {
-      if (amount < 2) this.delete(item);
-      else this.set(item, holder, Math.floor(amount / 2));
-    }
+    for (const [item, { holder, amount }] of [...this.#entries]) this.set(item, holder, Math.floor(amount / 2));
   }
 
   /**
@@ -131,6 +150,11 @@ export class Holdings<Item> {
     return rival === undefined ? 1 : 1 + (OVERDRAFT - 1) / 2 ** rival.level;
   }
 
+  /** Whether the amount in use is below the limit, with the claimant's overdraft. The claim itself may exceed it. */
+  admits(claimant: Holder, amount: number, limit: number, used = this.#total): boolean {
+    return used < limit || used < limit * this.overdraft(claimant, amount);
+  }
+
   /** Compares two holders at the level where their paths diverge. */
   holdsMore(one: Holder, other: Holder): boolean {
     let parent: Holding<Item> | undefined = this.#root;
@@ -158,20 +182,19 @@ export class Holdings<Item> {
     return undefined;
   }
 
-  /** Adds the amount and the count along the holder's path, and returns its leaf. */
-  #change(holder: Holder, amount: number, count: number): Holding<Item> {
-    let holding = this.#root;
-    holding.amount += amount;
-    for (const key of holder) {
-      const { children } = holding;
-      holding.largest = undefined;
-      holding = children.get(key) ?? new Holding();
-      holding.amount += amount;
-      holding.count += count;
-      if (holding.count === 0) children.delete(key);
-      else children.set(key, holding);
-    }
-    return holding;
+  get #root(): Holding<Item> {
+    if (this.#tree !== undefined) return this.#tree;
+    this.#tree = new Holding();
+    for (const [item, { holder, amount }] of this.#entries) this.#tree.change(holder, amount, 1).items.add(item);
+    return this.#tree;
+  }
+
+  #remove(item: Item): void {
+    const entry = this.#entries.get(item);
+    if (entry === undefined) return;
+    this.#entries.delete(item);
+    this.#total -= entry.amount;
+    this.#tree?.change(entry.holder, -entry.amount, -1).items.delete(item);
   }
 
   #standing(parent: Holding<Item>, key: string): number {

@@ -28,7 +28,6 @@ import { BusyGroups } from './busy-groups.ts';
 import { OneReply } from './one-reply.ts';
 import type { ReadHost } from './paced-read.ts';
 import { PacedRead } from './paced-read.ts';
-import type { ReadAccount } from './read-pacer.ts';
 import { ReadPacer } from './read-pacer.ts';
 import type { RequestMetrics } from './request-metrics.ts';
 import type { RequestHandler, Responder } from './responder.ts';
@@ -75,8 +74,7 @@ export class ClientEndpoint {
     partitions = () => Infinity,
   ) {
     const { clock, metrics } = measures;
-    const accounts = (): ReadAccount[] => Array.from(this.#links, ({ account }) => account);
-    const pacer = new ReadPacer({ clock, metrics, schedule, accounts }, settings);
+    const pacer = new ReadPacer({ clock, metrics, schedule }, settings);
     this.#handler = handler;
     this.#schedule = schedule;
     this.#limits = settings.limits;

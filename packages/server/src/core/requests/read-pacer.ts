@@ -69,8 +69,6 @@ export class ReadAccount {
   replyBytes = 0;
   /** The bytes reserved for the replies of its restarted reads. */
   expectedBytes = 0;
-  /** Its reads that were started and are not answered yet. */
-  started = 0;
   /** Its reads that were forwarded and are not answered yet. */
   forwarded = 0;
   /** When the backlog last shrank, or began. */
@@ -90,8 +88,6 @@ export interface PacerPorts {
   readonly metrics: Metrics;
   /** Schedules a call of `endTurn`. */
   readonly schedule: () => void;
-  /** Returns the accounts of the open connections. */
-  readonly accounts: () => Iterable<ReadAccount>;
 }
 
 export class ReadPacer {
@@ -100,19 +96,15 @@ export class ReadPacer {
   readonly #timings: Timings;
   readonly #smallBytes: number;
   readonly #backlogged = new Set<ReadAccount>();
-  readonly #shares = new Holdings<ReadAccount>();
+  readonly #backlogs = new Holdings<ReadAccount>();
+  /** The reads that were started and are not answered yet. */
+  readonly #started = new Holdings<ReadAccount>();
+  readonly #deferred = new Holdings<ReadAccount>();
   /** The accounts with deferred reads, in round-robin order. */
   readonly #waiting = new Set<ReadAccount>();
-  #backlogBytes = 0;
   #turnBytes = 0;
   #turn = 0;
   #expectedBytes = 0;
-  #startedReads = 0;
-  /** Who holds the started reads. It is built only in a turn that finds them at their limit. */
-  #startedShares: Holdings<ReadAccount> | undefined;
-  #deferredReads = 0;
-  /** Who holds the deferred reads. It is built only in a turn that finds them at their limit. */
-  #deferredShares: Holdings<ReadAccount> | undefined;
   #poll: { readonly delayMs: number; readonly cancel: CancelTimer } | undefined;
   readonly #gauges: Readonly<Record<'backlog' | 'deferred', Gauge>>;
   readonly #counters: Readonly<Record<'deferred' | 'expired' | 'full' | 'abandoned', Counter>>;
@@ -134,25 +126,21 @@ export class ReadPacer {
 
   /** Whether the node's budget is spent and this connection holds a part of it. */
   isCongesting(account: ReadAccount): boolean {
-    return account.backlogBytes > 0 && !this.#fits(account, this.#backlogBytes, this.#limits.readBytesPerNodeMax);
+    return account.backlogBytes > 0 && !this.#fits(account, this.#backlogs.total, this.#limits.readBytesPerNodeMax);
   }
 
   /**
    * Whether the connection may start a read, within its limit of forwarded reads and the node's limit of started ones.
    * A connection without started reads, or a client below its share, may exceed the node's limit.
    */
-  mayStart({ link, started, forwarded }: ReadAccount): boolean {
-    if (forwarded >= FORWARDED_READS_MAX) return false;
-    const { startedReadsPerNodeMax } = this.#limits;
-    if (started === 0 || this.#startedReads < startedReadsPerNodeMax) return true;
-    this.#startedShares ??= Holdings.of(this.#ports.accounts(), (one) => [one.link.usage.holder, one.started]);
-    return this.#startedReads < startedReadsPerNodeMax * this.#startedShares.overdraft(link.usage.holder, 1);
+  mayStart(account: ReadAccount): boolean {
+    if (account.forwarded >= FORWARDED_READS_MAX) return false;
+    if (this.#started.amountOf(account) === 0) return true;
+    return this.#started.admits(account.link.usage.holder, 1, this.#limits.startedReadsPerNodeMax);
   }
 
   onStarted(account: ReadAccount): void {
-    account.started += 1;
-    this.#startedReads += 1;
-    this.#startedShares?.set(account, account.link.usage.holder, account.started);
+    this.#started.add(account, account.link.usage.holder, 1);
   }
 
   /** Whether a reply of the usual size would be admitted. */
@@ -179,24 +167,23 @@ export class ReadPacer {
   defer(account: ReadAccount, read: DeferredRead): void {
     const { deferred } = account;
     if (account.link.isClosed) return this.#counters.abandoned.add(1);
-    if (deferred.length > 0 && !this.#mayDefer(account)) {
+    const { holder } = account.link.usage;
+    if (deferred.length > 0 && !this.#deferred.admits(holder, 1, this.#limits.deferredReadsPerNodeMax)) {
       account.link.usage.onRefused('bytes');
       this.#counters.full.add(1);
       return read.refuse();
     }
     deferred.splice(deferred.findLastIndex(({ id }) => id < read.id) + 1, 0, read);
-    this.#deferredReads += 1;
+    this.#countDeferred(account);
     this.#counters.deferred.add(1);
-    this.#waiting.add(account);
     this.#ports.schedule();
   }
 
   /** Ends a started read that has its reply, or is deferred again, and releases its reservation. */
   settle(account: ReadAccount, read: DeferredRead): void {
     // `forget` has released all reads of a closed connection.
-    if (account.started === 0) return;
-    account.started -= 1;
-    this.#startedReads -= 1;
+    if (this.#started.amountOf(account) === 0) return;
+    this.#started.add(account, account.link.usage.holder, -1);
     account.expectedBytes -= read.expectedBytes;
     this.#expectedBytes -= read.expectedBytes;
     read.expectedBytes = 0;
@@ -220,23 +207,20 @@ export class ReadPacer {
     this.#setBacklog(account, 0);
     this.#expectedBytes -= account.expectedBytes;
     account.expectedBytes = 0;
-    this.#startedReads -= account.started;
-    account.started = 0;
+    this.#started.delete(account);
   }
 
   /** To be called after the turn's replies were sent. It may produce further replies, which are refusals. */
   endTurn(): void {
     this.#turn += 1;
     this.#turnBytes = 0;
-    this.#startedShares = undefined;
-    this.#deferredShares = undefined;
     if (this.#backlogged.size === 0 && this.#waiting.size === 0) return;
     const nowMs = this.#ports.clock.monotonicMs();
     for (const account of this.#backlogged) this.onSent(account, 0, account.link.backlogBytes());
     for (const account of this.#backlogged) if (this.#isStalled(account, nowMs)) account.link.closeAsSlow();
     for (const account of this.#waiting) this.#expire(account, nowMs);
     this.#restartRoundRobin();
-    this.#gauges.deferred.set(this.#deferredReads);
+    this.#gauges.deferred.set(this.#deferred.total);
     this.#pollLater();
   }
 
@@ -250,30 +234,28 @@ export class ReadPacer {
     const nodeShare = heldBytes > readBytesPerConnectionMax * HEAVY_SHARE ? HEAVY_SHARE : 1;
     return (
       heldBytes < readBytesPerConnectionMax &&
-      this.#fits(account, this.#backlogBytes + this.#turnBytes, readBytesPerNodeMax * nodeShare)
+      this.#fits(account, this.#backlogs.total + this.#turnBytes, readBytesPerNodeMax * nodeShare)
     );
   }
 
   #fits({ link, replyBytes }: ReadAccount, usedBytes: number, bytesMax: number): boolean {
-    return usedBytes < bytesMax || usedBytes < bytesMax * this.#shares.overdraft(link.usage.holder, replyBytes);
+    return this.#backlogs.admits(link.usage.holder, replyBytes, bytesMax, usedBytes);
   }
 
-  #mayDefer({ link }: ReadAccount): boolean {
-    const { deferredReadsPerNodeMax } = this.#limits;
-    if (this.#deferredReads < deferredReadsPerNodeMax) return true;
-    this.#deferredShares ??= Holdings.of(this.#waiting, (one) => [one.link.usage.holder, one.deferred.length]);
-    return this.#deferredReads < deferredReadsPerNodeMax * this.#deferredShares.overdraft(link.usage.holder, 1);
+  /** Must follow each change of the account's deferred reads. An account without any stops waiting. */
+  #countDeferred(account: ReadAccount): void {
+    this.#deferred.set(account, account.link.usage.holder, account.deferred.length);
+    if (account.deferred.length > 0) this.#waiting.add(account);
+    else this.#waiting.delete(account);
   }
 
   #setBacklog(account: ReadAccount, sampledBytes: number): void {
     const bytes = sampledBytes > this.#smallBytes ? sampledBytes : 0;
-    if (bytes === 0) this.#shares.delete(account);
-    else if (bytes !== account.backlogBytes) this.#shares.set(account, account.link.usage.holder, bytes);
-    this.#backlogBytes += bytes - account.backlogBytes;
+    if (bytes !== account.backlogBytes) this.#backlogs.set(account, account.link.usage.holder, bytes);
     account.backlogBytes = bytes;
     if (bytes > 0) this.#backlogged.add(account);
     else this.#backlogged.delete(account);
-    this.#gauges.backlog.set(this.#backlogBytes);
+    this.#gauges.backlog.set(this.#backlogs.total);
   }
 
   /**
@@ -286,7 +268,7 @@ export class ReadPacer {
     if (account.link.isClosed) return false;
     if (this.isCongesting(account)) return stalledMs >= this.#timings.congestedStallMsMax;
     const isInTheWay =
-      account.backlogBytes >= readBytesPerConnectionMax || this.#backlogBytes >= readBytesPerNodeMax * HEAVY_SHARE;
+      account.backlogBytes >= readBytesPerConnectionMax || this.#backlogs.total >= readBytesPerNodeMax * HEAVY_SHARE;
     return isInTheWay && Math.min(stalledMs, nowMs - account.receiptMs) >= this.#timings.clientStallMsMax;
   }
 
@@ -297,18 +279,17 @@ export class ReadPacer {
     const firstKept = deferred.findIndex(({ cameInMs }) => nowMs - cameInMs < this.#timings.readWaitMsMax);
     if (firstKept === 0) return;
     const expired = deferred.splice(0, firstKept < 0 ? deferred.length : firstKept);
-    if (deferred.length === 0) this.#waiting.delete(account);
-    this.#deferredReads -= expired.length;
+    this.#countDeferred(account);
     this.#counters.expired.add(expired.length);
     for (const read of expired) read.refuse();
   }
 
   #abandon(account: ReadAccount): void {
-    if (!this.#waiting.delete(account)) return;
-    this.#deferredReads -= account.deferred.length;
+    if (account.deferred.length === 0) return;
     this.#counters.abandoned.add(account.deferred.length);
-    this.#gauges.deferred.set(this.#deferredReads);
     account.deferred = [];
+    this.#countDeferred(account);
+    this.#gauges.deferred.set(this.#deferred.total);
   }
 
   /** Restarts one read per connection and round. An account that is added again is visited again, after the others. */
@@ -321,8 +302,7 @@ export class ReadPacer {
       if (!this.#admits(account, account.backlogBytes + account.expectedBytes, account.replyBytes)) continue;
       const read = account.deferred.shift() as DeferredRead;
       this.#waiting.delete(account);
-      if (account.deferred.length > 0) this.#waiting.add(account);
-      this.#deferredReads -= 1;
+      this.#countDeferred(account);
       read.expectedBytes = bytes;
       account.expectedBytes += bytes;
       this.#expectedBytes += bytes;

@@ -93,7 +93,7 @@ export class Exports {
       return;
     }
     const { exportsMax } = this.#host.settings.limits;
-    if (this.#shares.total >= exportsMax * this.#shares.overdraft(account.holder, 1)) {
+    if (!this.#shares.admits(account.holder, 1, exportsMax)) {
       account.onRefused('bytes');
       responder.reply(
         refusal('busy', `this node has reached its limit of ${exportsMax} concurrent exports; retry later`),
