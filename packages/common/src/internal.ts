@@ -241,6 +241,8 @@ export {
   LOCK_LABEL_BYTES_MAX,
   TRANSACTION_PARTS_MAX,
 } from './settings/limits.ts';
+export type { EvictionCause, PooledBuffer } from './transport/buffer-pool.ts';
+export { BufferPool } from './transport/buffer-pool.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './transport/partial-records.ts';
 export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './transport/receipts.ts';
 export { encodeAll, tryDecode } from './encoding/codec.ts';

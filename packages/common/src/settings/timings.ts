@@ -140,7 +140,7 @@ export const defaultTimings = {
   readWaitMsMax: 500,
   /** A client that has used up a read budget and reads nothing for this long is closed. */
   clientStallMsMax: 5000,
-  /** The same while the whole read budget of the node is spent. */
+  /** The same while the whole read budget of the node is spent, or an HTTP or Redis reply finds no room. */
   congestedStallMsMax: 1000,
   /** After this time, one turn of the event loop leaves further client frames, groups or reads to the next turn. */
   turnSliceMs: 10,

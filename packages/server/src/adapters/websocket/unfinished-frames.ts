@@ -3,12 +3,11 @@
  * a budget. When the budget is exceeded, the holder with the most bytes loses its connection that has been silent for
  * the longest.
  *
- * State: the senders with an unfinished frame, the longest silent first. Invariant: their bytes total at most
- * `unfinishedFrameBytesMax`.
+ * Invariant: their bytes total at most `unfinishedFrameBytesMax`.
  */
-import type { CancelTimer, Clock, Counter, Gauge, Metrics, Settings } from '@kvorum/common';
+import type { Clock, Gauge, Metrics, Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { Holdings } from '@kvorum/common/internal';
+import { BufferPool } from '@kvorum/common/internal';
 
 export interface FrameSender {
   readonly account: ClientAccount;
@@ -16,80 +15,44 @@ export interface FrameSender {
   evict(reason: string): void;
 }
 
-interface Unfinished {
-  bytes: number;
-  /** The frame's size when the deadline was set. */
-  renewedAtBytes: number;
-  cancelDeadline: CancelTimer;
-}
-
 export class UnfinishedFrames {
-  readonly #clock: Pick<Clock, 'setTimer'>;
-  readonly #settings: Settings;
-  readonly #senders = new Map<FrameSender, Unfinished>();
-  #bytes = 0;
+  readonly #pool: BufferPool<FrameSender>;
   readonly #gauge: Gauge;
-  readonly #timedOut: Counter;
-  readonly #overBudget: Counter;
 
-  constructor(clock: Pick<Clock, 'setTimer'>, metrics: Metrics, settings: Settings) {
-    this.#clock = clock;
-    this.#settings = settings;
+  constructor(clock: Clock, metrics: Metrics, settings: Settings) {
+    const { limits, timings } = settings;
+    const timedOut = metrics.counter('connections_evicted_total', { reason: 'frame-timeout' });
+    const overBudget = metrics.counter('connections_evicted_total', { reason: 'frame-budget' });
     this.#gauge = metrics.gauge('unfinished_frame_bytes');
-    this.#timedOut = metrics.counter('connections_evicted_total', { reason: 'frame-timeout' });
-    this.#overBudget = metrics.counter('connections_evicted_total', { reason: 'frame-budget' });
+    this.#pool = new BufferPool(clock, settings, {
+      bytesMax: () => limits.unfinishedFrameBytesMax,
+      timeoutMs: () => timings.frameTimeoutMs,
+      evict: (sender, cause) => {
+        this.#gauge.set(this.#pool.bytes);
+        if (cause === 'timeout') {
+          timedOut.add(1);
+          sender.evict(`a frame was not completed within ${timings.frameTimeoutMs / 1000} s`);
+        } else {
+          overBudget.add(1);
+          sender.evict(
+            `the server has reached its limit of ${limits.unfinishedFrameBytesMax} bytes of unfinished frames`,
+          );
+        }
+      },
+    });
   }
 
   /** The sender's current frame has grown to `bytes`. */
   grow(sender: FrameSender, bytes: number): void {
-    const frame = this.#senders.get(sender) ?? {
-      bytes: 0,
-      renewedAtBytes: bytes,
-      cancelDeadline: this.#setDeadline(sender),
-    };
-    if (bytes - frame.renewedAtBytes >= this.#settings.limits.transferBytesMin) {
-      frame.cancelDeadline();
-      frame.cancelDeadline = this.#setDeadline(sender);
-      frame.renewedAtBytes = bytes;
-    }
-    this.#senders.delete(sender);
-    this.#senders.set(sender, frame);
-    this.#bytes += bytes - frame.bytes;
-    frame.bytes = bytes;
-    this.#gauge.set(this.#bytes);
-    const bytesMax = this.#settings.limits.unfinishedFrameBytesMax;
-    while (this.#bytes > bytesMax) {
-      const [largest] = Holdings.of(this.#senders, ([{ account }, held]) => [account.holder, held.bytes]).largest();
-      const [silent] = largest as [FrameSender, Unfinished];
-      silent.account.onRefused('bytes');
-      this.#evict(
-        silent,
-        this.#overBudget,
-        `the server has reached its limit of ${bytesMax} bytes of unfinished frames`,
-      );
-    }
+    this.#pool.hold(sender, bytes);
+    this.#pool.shrink(([longestSilent]) => longestSilent as FrameSender);
+    this.#gauge.set(this.#pool.bytes);
   }
 
   /** The sender's frame is complete, or its connection has closed. */
   end(sender: FrameSender): void {
-    const frame = this.#senders.get(sender);
-    if (frame === undefined) return;
-    frame.cancelDeadline();
-    this.#senders.delete(sender);
-    this.#bytes -= frame.bytes;
-    this.#gauge.set(this.#bytes);
-  }
-
-  #setDeadline(sender: FrameSender): CancelTimer {
-    const { frameTimeoutMs } = this.#settings.timings;
-    return this.#clock.setTimer(frameTimeoutMs, () => {
-      this.#evict(sender, this.#timedOut, `a frame was not completed within ${frameTimeoutMs / 1000} s`);
-    });
-  }
-
-  #evict(sender: FrameSender, counter: Counter, reason: string): void {
-    this.end(sender);
-    counter.add(1);
-    sender.evict(reason);
+    if (this.#pool.bytesOf(sender) === 0) return;
+    this.#pool.hold(sender, 0);
+    this.#gauge.set(this.#pool.bytes);
   }
 }

@@ -1,0 +1,95 @@
+import { ManualClock } from '@kvorum/testing';
+import { expect, it } from 'vitest';
+import { unlistedAccount } from '../src/access/clients.ts';
+import { settingsWith } from '../src/index.ts';
+import type { PooledBuffer, PoolPolicy } from '../src/transport/buffer-pool.ts';
+import { BufferPool } from '../src/transport/buffer-pool.ts';
+
+interface Reader extends PooledBuffer {
+  readonly name: string;
+  progressMs: number;
+}
+
+const STALL_MS = 1000;
+
+/** A pool of 100 bytes. The first letter of a reader's name is its token. */
+function rig(policy: Partial<PoolPolicy<Reader>> = {}) {
+  const clock = new ManualClock();
+  const settings = settingsWith({ limits: { transferBytesMin: 10 }, timings: { congestedStallMsMax: STALL_MS } });
+  const evicted: string[] = [];
+  const refused: string[] = [];
+  const pool = new BufferPool<Reader>(clock, settings, {
+    bytesMax: () => 100,
+    evict: ({ name }, cause) => evicted.push(`${name} ${cause}`),
+    ...policy,
+  });
+  const hold = (name: string, bytes: number): Reader => {
+    const account = unlistedAccount([name.charAt(0)], () => refused.push(name));
+    const reader = { name, account, progressMs: clock.monotonicMs() };
+    pool.hold(reader, bytes);
+    return reader;
+  };
+  return { clock, pool, hold, evicted, refused };
+}
+
+it('evicts a buffer at its timeout, which only enough growth renews', () => {
+  const { clock, pool, hold, evicted, refused } = rig({ timeoutMs: () => 50 });
+  const [slow, fast, done] = [hold('slow', 1), hold('fast', 1), hold('done', 1)];
+  clock.advance(49);
+  pool.hold(slow, 10);
+  pool.hold(fast, 11);
+  pool.hold(done, 0);
+  clock.advance(1);
+  expect([evicted, refused, pool.bytes, clock.timers]).toEqual([['slow timeout'], [], 11, 1]);
+});
+
+it('admits any claim while it is empty', () => {
+  expect(rig().pool.makeRoom(['a'], 1000)).toBe(true);
+});
+
+it('evicts only as many stalled readers as a claim needs, the largest first', () => {
+  const { clock, pool, hold, evicted, refused } = rig();
+  hold('a1', 20);
+  hold('a2', 30);
+  const reading = hold('a3', 50);
+  clock.advance(STALL_MS - 1);
+  expect(pool.makeRoom(['a'], 30)).toBe(false);
+  reading.progressMs = clock.monotonicMs();
+  clock.advance(1);
+  expect([pool.makeRoom(['a'], 30), evicted, refused]).toEqual([true, ['a2 stalled'], ['a2']]);
+});
+
+it('gives a claimant below its share an overdraft, and then the buffers of the largest holder', () => {
+  const { pool, hold, evicted } = rig({ spares: ({ name }) => name === 'a1' });
+  for (const name of ['a1', 'a2', 'a3', 'a4']) hold(name, 25);
+  expect([pool.makeRoom(['a'], 1), pool.makeRoom(['b'], 25), evicted]).toEqual([false, true, []]);
+  expect([pool.makeRoom(['b'], 26), evicted]).toEqual([true, ['a2 memory']]);
+});
+
+it('wakes a waiting claimant when a buffer shrinks, and leaves no timer', async () => {
+  const { clock, pool, hold } = rig();
+  const reader = hold('a', 100);
+  const woken = pool.wait();
+  pool.hold(reader, 99);
+  await woken;
+  expect(clock.timers).toBe(0);
+});
+
+it('evicts a reader that stalls while a claimant waits', async () => {
+  const { clock, pool, hold, evicted } = rig();
+  hold('a', 100);
+  clock.advance(400);
+  const woken = pool.wait();
+  clock.advance(STALL_MS - 400);
+  await woken;
+  expect(evicted).toEqual(['a stalled']);
+});
+
+it('does not take a pause of this node for a stall', async () => {
+  const { clock, pool, hold, evicted } = rig();
+  const reader = hold('a', 100);
+  const woken = pool.wait();
+  clock.standStill(5 * STALL_MS, () => (reader.progressMs = clock.monotonicMs()));
+  await woken;
+  expect(evicted).toEqual([]);
+});
