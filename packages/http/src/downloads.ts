@@ -1,32 +1,43 @@
 /**
  * Sends replies.
  *
- * State: the large replies that their callers have not read yet, oldest first. When they exceed the budget, slow
- * readers are disconnected, and then those of the largest holder if the caller is below its share. Otherwise a read is
- * refused as busy. Small replies are not counted: a connection has one at a time.
+ * State: the large replies that their callers have not read yet. A read whose reply finds no room among them is refused
+ * as busy. Small replies are not counted: a connection has one at a time.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Limits } from '@kvorum/common';
-import type { ClientAccount } from '@kvorum/common/internal';
-import { Holdings } from '@kvorum/common/internal';
+import { backgroundClock } from '@kvorum/client/internal';
+import type { Settings } from '@kvorum/common';
+import type { ClientAccount, EvictionCause } from '@kvorum/common/internal';
+import { BufferPool } from '@kvorum/common/internal';
 import { errorReply, HttpError } from './errors.ts';
 import type { Headers, Reply } from './reply.ts';
 import { commonHeaders } from './reply.ts';
 import { hasBody, SMALL_BODY_BYTES } from './uploads.ts';
 
-/** A reader counts as slow after this time, but only while memory is short. */
-const SLOW_AFTER_MS = 1000;
 /** How long the rest of a refused body is read and discarded. */
 const LINGER_MS = 2000;
 const JOINED_BYTES_MAX = 1024;
 const BYTES_PER_TIMEOUT = 256 * 1024;
 
-/**
- * The time in which a reader must take so many bytes. It grows with them, since a socket does not report partial
- * writes.
- */
-export function transferMsMax(bytes: number, timeoutMs: number): number {
-  return timeoutMs * Math.max(1, bytes / BYTES_PER_TIMEOUT);
+/** A reply or an event that its reader has not taken yet. */
+export interface Unread {
+  readonly account: ClientAccount;
+  readonly response: ServerResponse;
+  /** When it was written. A socket does not report partial writes, so no later progress is known. */
+  readonly progressMs: number;
+}
+
+/** Creates a pool that disconnects slow readers. Their timeout grows with the bytes that they must take. */
+export function unreadPool(
+  settings: Settings,
+  spares: (unread: Unread, cause: EvictionCause) => boolean,
+): BufferPool<Unread> {
+  return new BufferPool(backgroundClock, settings, {
+    bytesMax: () => settings.limits.httpBufferedBytesMax,
+    timeoutMs: (bytes) => settings.timings.httpTransferMsMax * Math.max(1, bytes / BYTES_PER_TIMEOUT),
+    spares,
+    evict: ({ response }) => response.destroy(),
+  });
 }
 
 /**
@@ -38,14 +49,11 @@ export function bytesIfLong(text: string): string | Uint8Array {
 }
 
 export class Downloads {
-  readonly #limits: Pick<Limits, 'httpBufferedBytesMax'>;
-  readonly #timeoutMs: number;
-  readonly #unread = new Map<ServerResponse, { readonly account: ClientAccount; readonly sinceMs: number }>();
-  readonly #shares = new Holdings<ServerResponse>();
+  readonly #pool: BufferPool<Unread>;
 
-  constructor(limits: Pick<Limits, 'httpBufferedBytesMax'>, timeoutMs: number) {
-    this.#limits = limits;
-    this.#timeoutMs = timeoutMs;
+  constructor(settings: Settings) {
+    // The result of a write is lost only if its reader is slow.
+    this.#pool = unreadPool(settings, ({ response }, cause) => cause === 'memory' && response.req.method !== 'GET');
   }
 
   send(
@@ -58,12 +66,14 @@ export class Downloads {
     const bytes = body === undefined ? 0 : Buffer.byteLength(body);
     if (bytes > SMALL_BODY_BYTES && request.method !== 'HEAD') {
       // The result of a write must not be withheld.
-      if (!this.#makeRoom(account, bytes) && request.method === 'GET') {
+      if (!this.#pool.makeRoom(account.holder, bytes) && request.method === 'GET') {
         account.onRefused('bytes');
         const busy = new HttpError(503, 'busy', 'this node has too many large replies in flight; retry later');
         return this.send(request, response, account, errorReply(busy));
       }
-      this.#hold(response, account, bytes);
+      const unread = { account, response, progressMs: backgroundClock.monotonicMs() };
+      this.#pool.hold(unread, bytes);
+      response.once('close', () => this.#pool.hold(unread, 0));
     }
     const head = withCommonHeaders(headers);
     if (status !== 204 && status !== 304) head.push('content-length', String(bytes));
@@ -73,37 +83,6 @@ export class Downloads {
     // Node.js sends a string in one buffer with the head, and bytes in a second one.
     else if (body !== undefined && bytes <= JOINED_BYTES_MAX) response.end(latin1(body), 'latin1');
     else response.end(body);
-  }
-
-  #makeRoom({ holder }: ClientAccount, bytes: number): boolean {
-    // A reply that exceeds a small budget by itself is sent alone.
-    while (this.#shares.total > 0 && this.#shares.total + bytes > this.#limits.httpBufferedBytesMax) {
-      const [oldest] = this.#unread;
-      const isSlow = oldest !== undefined && performance.now() - oldest[1].sinceMs >= SLOW_AFTER_MS;
-      const victim = isSlow
-        ? oldest[0]
-        : [...this.#shares.yielding(holder, bytes)].find(({ req }) => req.method === 'GET');
-      if (victim === undefined) return false;
-      this.#unread.get(victim)?.account.onRefused('bytes');
-      this.#release(victim);
-      victim.destroy();
-    }
-    return true;
-  }
-
-  #hold(response: ServerResponse, account: ClientAccount, bytes: number): void {
-    this.#unread.set(response, { account, sinceMs: performance.now() });
-    this.#shares.set(response, account.holder, bytes);
-    const deadline = setTimeout(() => response.destroy(), transferMsMax(bytes, this.#timeoutMs));
-    response.once('close', () => {
-      clearTimeout(deadline);
-      this.#release(response);
-    });
-  }
-
-  #release(response: ServerResponse): void {
-    this.#shares.delete(response);
-    this.#unread.delete(response);
   }
 }
 

@@ -1,15 +1,17 @@
 /**
  * Server-sent events: framing, heartbeats and flow control.
  *
- * State: the streams and their shares, their unsent bytes, and the senders that wait for those to fall. Invariants:
- * there are at most `httpEventStreamsMax` streams; a stream has one event in flight; the unsent bytes exceed their
- * budget by at most one event, and the overdraft of the callers below their share.
+ * State: the streams and their shares, and their unsent events. Invariants: there are at most `httpEventStreamsMax`
+ * streams; a stream has one event in flight.
  */
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
+import { backgroundClock } from '@kvorum/client/internal';
 import type { Settings } from '@kvorum/common';
+import type { BufferPool } from '@kvorum/common/internal';
 import { Holdings } from '@kvorum/common/internal';
-import { bytesIfLong, transferMsMax } from './downloads.ts';
+import type { Unread } from './downloads.ts';
+import { bytesIfLong, unreadPool } from './downloads.ts';
 import { HttpError } from './errors.ts';
 import { commonHeaders } from './reply.ts';
 import type { Call } from './route.ts';
@@ -33,8 +35,6 @@ export interface EventSource {
   idleId(): string;
 }
 
-/** How long a reader of the largest holder may leave an event unread while memory is short. It is then disconnected. */
-const SLOW_AFTER_MS = 1000;
 /**
  * The size from which an event is large. All streams together build one such event per turn of the event loop. Long
  * turns would delay the WAL, which needs several.
@@ -55,13 +55,17 @@ export function formatEvent({ type, id, data }: ServerEvent): string {
 
 export class EventStreams {
   readonly #settings: Settings;
-  readonly #waiters: (() => void)[] = [];
   readonly #shares = new Holdings<Call>();
-  readonly #unsent = new Holdings<Call>();
+  readonly #unsent: BufferPool<Unread>;
   #lastTurn = Promise.resolve();
 
   constructor(settings: Settings) {
     this.#settings = settings;
+    // Another client's backlog must not end the streams of a client on a slow link.
+    this.#unsent = unreadPool(
+      settings,
+      ({ account }, cause) => cause === 'stalled' && this.#unsent.isBelowShare(account.holder),
+    );
   }
 
   /**
@@ -117,7 +121,7 @@ export class EventStreams {
         isIdle = false;
         account.heldBytes = Math.max(bytes, account.heldBytes);
         if (bytes >= LARGE_EVENT_BYTES) await (this.#lastTurn = this.#lastTurn.then(() => setImmediate()));
-        while (!this.#makeRoom(call, bytes)) await new Promise<void>((wake) => this.#waiters.push(wake));
+        while (!signal.aborted && !this.#unsent.makeRoom(account.holder, bytes)) await this.#unsent.wait();
         if (signal.aborted) return;
         if (!response.write(bytesIfLong(formatEvent(build())))) await this.#drain(call);
         account.heldBytes = 0;
@@ -128,43 +132,12 @@ export class EventStreams {
     }
   }
 
-  /**
-   * Returns whether the caller may buffer an event now. A caller below its share may exceed the budget. Beyond its
-   * overdraft, the largest holder loses streams.
-   */
-  #makeRoom({ account: { holder } }: Call, bytes: number): boolean {
-    while (this.#unsent.total > this.#settings.limits.httpBufferedBytesMax * this.#unsent.overdraft(holder, bytes)) {
-      const [victim] = this.#unsent.yielding(holder, bytes);
-      if (victim === undefined) return false;
-      this.#evict(victim);
-    }
-    return true;
-  }
-
-  #evict(call: Call): void {
-    call.account.onRefused('bytes');
-    this.#unsent.delete(call);
-    call.response.destroy();
-  }
-
-  /** Waits until the reader has caught up or is gone. Disconnects a reader that takes too long. */
-  async #drain(call: Call): Promise<void> {
-    const { account, response, signal } = call;
-    const { httpTransferMsMax } = this.#settings.timings;
-    const bytes = response.writableLength;
-    const deadlineMs = performance.now() + transferMsMax(bytes, httpTransferMsMax);
-    const check = setInterval(
-      () => {
-        if (performance.now() >= deadlineMs) response.destroy();
-        else if (this.#waiters.length > 0 && this.#unsent.yielding(account.holder, 0).size === 0) this.#evict(call);
-      },
-      Math.min(SLOW_AFTER_MS, httpTransferMsMax),
-    );
-    this.#unsent.set(call, account.holder, bytes);
+  /** Waits until the reader has caught up or is gone. */
+  async #drain({ account, response, signal }: Call): Promise<void> {
+    const unread = { account, response, progressMs: backgroundClock.monotonicMs() };
+    this.#unsent.hold(unread, response.writableLength);
     // It rejects if the signal aborts, which also ends the source.
     await once(response, 'drain', { signal }).catch(() => undefined);
-    clearInterval(check);
-    this.#unsent.delete(call);
-    for (const wake of this.#waiters.splice(0)) wake();
+    this.#unsent.hold(unread, 0);
   }
 }

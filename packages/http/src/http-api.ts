@@ -69,8 +69,8 @@ export class HttpApi {
     this.#options = options;
     this.#router = new Router([...apiRoutes(options.settings), ...(options.routes ?? [])]);
     this.#pool = new ClientPool(limits.httpClientsMax, timings.httpIdleMs);
-    this.#uploads = new Uploads({ limits, timings });
-    this.#downloads = new Downloads(limits, timings.httpTransferMsMax);
+    this.#uploads = new Uploads(options.settings);
+    this.#downloads = new Downloads(options.settings);
   }
 
   /** The listener of a server's `request` and `checkContinue` events. With `refusal`, that is the answer. */

@@ -8,9 +8,10 @@
  * used up the budget.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { ErrorReason, Limits, Settings } from '@kvorum/common';
+import { backgroundClock } from '@kvorum/client/internal';
+import type { ErrorReason, Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { Holdings } from '@kvorum/common/internal';
+import { BufferPool } from '@kvorum/common/internal';
 import { badRequest, HttpError } from './errors.ts';
 
 export const SMALL_BODY_BYTES = 16 * 1024;
@@ -27,15 +28,20 @@ interface Upload {
 }
 
 export class Uploads {
-  readonly #limits: Limits;
   readonly #stallMs: number;
   /** An upload must advance by this much in each period. */
   readonly #rateMin: { readonly bytes: number; readonly periodMs: number };
-  readonly #shares = new Holdings<Upload>();
+  readonly #pool: BufferPool<Upload>;
   readonly #counted = new Map<ServerResponse, Upload>();
 
-  constructor({ limits, timings }: Settings) {
-    this.#limits = limits;
+  constructor(settings: Settings) {
+    const { limits, timings } = settings;
+    this.#pool = new BufferPool(backgroundClock, settings, {
+      bytesMax: () => limits.httpBufferedBytesMax,
+      // The handler of a complete request may be running.
+      spares: ({ response }) => response.req.complete,
+      evict: ({ fail }) => fail(busy()),
+    });
     this.#stallMs = timings.headersTimeoutMs;
     this.#rateMin = { bytes: limits.transferBytesMin, periodMs: timings.httpTransferMsMax };
   }
@@ -111,22 +117,15 @@ export class Uploads {
     if (upload !== undefined) this.#hold(upload, 0);
   }
 
-  /**
-   * Raises the bytes that an upload holds, and returns whether it could. When the budget is spent, the largest holder
-   * loses its unfinished uploads to a caller that is below its share.
-   */
+  /** Raises the bytes that an upload holds, and returns whether it could. */
   #grow(upload: Upload, bytes: number): boolean {
     const { response, account } = upload;
     const added = bytes - upload.bytes;
     if (added === 0) return true;
     if (response.destroyed) return false;
-    while (this.#shares.total + added > this.#limits.httpBufferedBytesMax) {
-      const victim = [...this.#shares.yielding(account.holder, added)].find((other) => !other.response.req.complete);
-      const bytesMax = this.#limits.httpBufferedBytesMax * this.#shares.overdraft(account.holder, added);
-      if (victim === undefined && this.#shares.total + added <= bytesMax) break;
-      (victim ?? upload).account.onRefused('bytes');
-      if (victim === undefined) return false;
-      victim.fail(busy());
+    if (!this.#pool.makeRoom(account.holder, added)) {
+      account.onRefused('bytes');
+      return false;
     }
     this.#counted.set(response, upload);
     this.#hold(upload, bytes);
@@ -136,8 +135,7 @@ export class Uploads {
   #hold(upload: Upload, bytes: number): void {
     upload.account.heldBytes += bytes - upload.bytes;
     upload.bytes = bytes;
-    if (bytes === 0) this.#shares.delete(upload);
-    else this.#shares.set(upload, upload.account.holder, bytes);
+    this.#pool.hold(upload, bytes);
   }
 }
 

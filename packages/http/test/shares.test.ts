@@ -65,7 +65,7 @@ it("reclaims memory from one token's unfinished uploads for another token's writ
 it("reclaims memory from one token's unread reply for another token's read", { tags: 'release' }, async () => {
   const { api, start } = await serve(32 * MIB);
   await once(start('GET', '/large/32').end(), 'response');
-  expect((await api.send('GET', '/large/1', { headers: MODEST })).status).toBe(200);
+  expect((await api.send('GET', '/large/16', { headers: MODEST })).status).toBe(200);
 });
 
 it('counts a body until its handler ends, although its connection has closed', async () => {
