@@ -48,7 +48,7 @@ export class RedisGateway {
 
   /** Ends all connections as in the second half of `close`: no command starts, and one that fails gets no TRYAGAIN. */
   disconnectAll(graceMs: number): void {
-    const connections = [...this.#shared.connections.keys()];
+    const connections = [...this.#shared.connections];
     for (const connection of connections) {
       connection.dropWaiting();
       void connection.drain();
@@ -63,7 +63,7 @@ export class RedisGateway {
    * further socket.
    */
   async close(graceMs: number): Promise<void> {
-    const connections = [...this.#shared.connections.keys()];
+    const connections = [...this.#shared.connections];
     const drained = Promise.all(connections.map((connection) => connection.drain()));
     const waitHalf = () => Promise.race([drained, new Promise((resolve) => setTimeout(resolve, graceMs / 2).unref())]);
     await waitHalf();

@@ -7,10 +7,10 @@
 import type { Worker } from 'node:worker_threads';
 import type { Client } from '@kvorum/client';
 import type { Caller } from '@kvorum/client/internal';
-import { ClientPool, Gate, transactionPartsOf } from '@kvorum/client/internal';
+import { backgroundClock, ClientPool, Gate, transactionPartsOf } from '@kvorum/client/internal';
 import type { Limits, Metrics, Settings } from '@kvorum/common';
 import type { ClientAccount } from '@kvorum/common/internal';
-import { Holdings, unlistedAccount } from '@kvorum/common/internal';
+import { BufferPool, unlistedAccount } from '@kvorum/common/internal';
 import { createServerClock } from './data/server-clock.ts';
 import { Executor } from './execution/scheduling/executor.ts';
 import { LargeRequests } from './execution/transaction/large-requests.ts';
@@ -94,8 +94,7 @@ export class Shared {
   /** How long a command waits for the cluster: `redisWaitMs`. */
   readonly waitMs: number;
   readonly services: Services;
-  /** With the bytes that each holds. */
-  readonly connections = new Map<Holder, number>();
+  readonly connections = new Set<Holder>();
   /** The slots for reading a large command while the buffers are crowded. */
   readonly inputGate: Gate;
   /** The one slot for reading and running a large request, whose bytes do not count among the buffers. */
@@ -106,6 +105,7 @@ export class Shared {
   readonly large: LargeRequests;
   readonly replyRoom: ReplyRoom;
   readonly depths: PipelineDepths;
+  readonly #buffers: BufferPool<Holder>;
   readonly #pool: ClientPool;
   readonly #runners: Runners;
   readonly #executors = new WeakMap<Client, Executor>();
@@ -114,14 +114,13 @@ export class Shared {
   readonly #clock = createServerClock();
   readonly #ticks = setInterval(() => {
     this.metrics.totals.sample(performance.now());
-    for (const holder of this.connections.keys()) holder.checkLogin();
+    for (const holder of this.connections) holder.checkLogin();
     if (this.large.isRunning) this.services.cluster.announceLargeRequest();
     if (this.connections.size > 0) this.services.hub.follow();
     else this.services.hub.unfollow();
     void this.services.tick();
-    this.services.orphans.tick(performance.now(), this.connections.keys());
+    this.services.orphans.tick(performance.now(), this.connections);
   }, TICK_MS).unref();
-  #bufferedBytes = 0;
 
   constructor(options: RedisGatewayOptions, threadProgram: string, luaProgram: string) {
     const { node, settings, metrics, release, sentinelName, startThread, onError } = options;
@@ -134,7 +133,11 @@ export class Shared {
     this.waitMs = settings.timings.redisWaitMs;
     const { redisResultBytesMax } = settings.limits;
     this.services = new Services(node, settings, onError, sentinelName);
-    this.replyRoom = new ReplyRoom(settings);
+    this.#buffers = new BufferPool(backgroundClock, settings, {
+      bytesMax: () => this.limits.redisBufferedBytesMax,
+      evict: (holder) => holder.evict('memory'),
+    });
+    this.replyRoom = new ReplyRoom(backgroundClock, settings);
     this.depths = new PipelineDepths(redisResultBytesMax);
     this.#budget = new ReadBudget(redisResultBytesMax, this.replyRoom);
     this.#residents = new Residents(redisResultBytesMax);
@@ -153,7 +156,7 @@ export class Shared {
   }
 
   get isCrowded(): boolean {
-    return this.#bufferedBytes > this.crowdedBytes;
+    return this.#buffers.bytes > this.crowdedBytes;
   }
 
   /** Throws `busy` if too many callers are connected. */
@@ -188,21 +191,17 @@ export class Shared {
    * largest connection of the largest holder.
    */
   hold(holder: Holder): void {
-    this.#count(holder);
+    this.connections.add(holder);
+    this.#buffers.hold(holder, holder.bufferedBytes);
     this.metrics.connections.set(this.connections.size);
-    if (this.#bufferedBytes <= this.limits.redisBufferedBytesMax) return;
+    if (this.#buffers.bytes <= this.limits.redisBufferedBytesMax) return;
     // The limit falls while memory is short, and the other counts may date from before that.
-    for (const other of this.connections.keys()) this.#count(other);
-    while (this.#bufferedBytes > this.limits.redisBufferedBytesMax) {
-      const holdings = Holdings.of(this.connections, ([{ account }, held]) => [account?.holder ?? [''], held]);
-      const [largest] = [...holdings.largest()].reduce((most, each) => (each[1] > most[1] ? each : most));
-      largest.account?.onRefused('bytes');
-      largest.evict('memory');
-    }
+    for (const other of this.connections) this.#buffers.hold(other, other.bufferedBytes);
+    this.#buffers.shrink((all) => all.reduce((most, each) => (each.bufferedBytes > most.bufferedBytes ? each : most)));
   }
 
   remove(holder: Holder): void {
-    this.#bufferedBytes -= this.connections.get(holder) ?? 0;
+    this.#buffers.hold(holder, 0);
     this.connections.delete(holder);
     this.depths.remove(holder);
     this.metrics.connections.set(this.connections.size);
@@ -211,11 +210,5 @@ export class Shared {
   async close(): Promise<void> {
     clearInterval(this.#ticks);
     await Promise.all([this.#pool.close(), this.#runners.close(), this.large.close(), this.services.close()]);
-  }
-
-  #count(holder: Holder): void {
-    const bytes = holder.bufferedBytes;
-    this.#bufferedBytes += bytes - (this.connections.get(holder) ?? 0);
-    this.connections.set(holder, bytes);
   }
 }

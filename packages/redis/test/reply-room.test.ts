@@ -1,6 +1,7 @@
 /** Large replies wait for room in the gateway's buffers. */
 import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Clock } from '@kvorum/common';
 import { KvorumError, settingsWith } from '@kvorum/common';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing';
@@ -23,7 +24,16 @@ afterEach(() => void vi.useRealTimers());
 /** A room of 6 MiB, of which one client has not read 5. */
 function crowdedRoom() {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
-  const room = new ReplyRoom(settingsWith({ limits: { redisBufferedBytesMax: 8 * MIB } }));
+  const clock: Clock = {
+    monotonicMs: () => performance.now(),
+    wallMs: () => Date.now(),
+    setTimer: (delayMs, callback) => {
+      const timer = setTimeout(callback, delayMs);
+      return () => clearTimeout(timer);
+    },
+    defer: setImmediate,
+  };
+  const room = new ReplyRoom(clock, settingsWith({ limits: { redisBufferedBytesMax: 8 * MIB } }));
   const client = { progressMs: performance.now(), evict: vi.fn(() => room.record(client, 0)) };
   room.record(client, 5 * MIB);
   const budget = new ReadBudget(4 * MIB, room);

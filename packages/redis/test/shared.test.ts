@@ -20,6 +20,6 @@ it('evicts from the token that buffers the most, not the largest connection, and
   };
   hold('mail', 40);
   for (const bytes of [20, 25, 21]) hold('shop', bytes);
-  expect([refused, [...shared.connections.values()]]).toEqual([['shop'], [40, 20, 21]]);
+  expect([refused, [...shared.connections].map((each) => each.bufferedBytes)]).toEqual([['shop'], [40, 20, 21]]);
   await shared.close();
 });
