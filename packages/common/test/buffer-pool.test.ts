@@ -1,5 +1,5 @@
 import { ManualClock } from '@kvorum/testing';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { unlistedAccount } from '../src/access/clients.ts';
 import { settingsWith } from '../src/index.ts';
 import type { PooledBuffer, PoolPolicy } from '../src/transport/buffer-pool.ts';
@@ -66,30 +66,33 @@ it('gives a claimant below its share an overdraft, and then the buffers of the l
   expect([pool.makeRoom(['b'], 26), evicted]).toEqual([true, ['a2 memory']]);
 });
 
-it('wakes a waiting claimant when a buffer shrinks, and leaves no timer', async () => {
+it('wakes a waiting claimant when a buffer shrinks, and leaves no timer', () => {
   const { clock, pool, hold } = rig();
   const reader = hold('a', 100);
-  const woken = pool.wait();
+  const onWake = vi.fn();
+  pool.wait(onWake);
   pool.hold(reader, 99);
-  await woken;
+  expect(onWake).toHaveBeenCalledOnce();
   expect(clock.timers).toBe(0);
 });
 
-it('evicts a reader that stalls while a claimant waits', async () => {
+it('evicts a reader that stalls while a claimant waits', () => {
   const { clock, pool, hold, evicted } = rig();
   hold('a', 100);
   clock.advance(400);
-  const woken = pool.wait();
+  const onWake = vi.fn();
+  pool.wait(onWake);
   clock.advance(STALL_MS - 400);
-  await woken;
+  expect(onWake).toHaveBeenCalledOnce();
   expect(evicted).toEqual(['a stalled']);
 });
 
-it('does not take a pause of this node for a stall', async () => {
+it('does not take a pause of this node for a stall', () => {
   const { clock, pool, hold, evicted } = rig();
   const reader = hold('a', 100);
-  const woken = pool.wait();
+  const onWake = vi.fn();
+  pool.wait(onWake);
   clock.standStill(5 * STALL_MS, () => (reader.progressMs = clock.monotonicMs()));
-  await woken;
+  expect(onWake).toHaveBeenCalledOnce();
   expect(evicted).toEqual([]);
 });

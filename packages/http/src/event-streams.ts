@@ -121,7 +121,8 @@ export class EventStreams {
         isIdle = false;
         account.heldBytes = Math.max(bytes, account.heldBytes);
         if (bytes >= LARGE_EVENT_BYTES) await (this.#lastTurn = this.#lastTurn.then(() => setImmediate()));
-        while (!signal.aborted && !this.#unsent.makeRoom(account.holder, bytes)) await this.#unsent.wait();
+        while (!signal.aborted && !this.#unsent.makeRoom(account.holder, bytes))
+          await new Promise<void>((wake) => this.#unsent.wait(wake));
         if (signal.aborted) return;
         if (!response.write(bytesIfLong(formatEvent(build())))) await this.#drain(call);
         account.heldBytes = 0;

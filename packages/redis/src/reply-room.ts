@@ -74,7 +74,8 @@ export class ReplyRoom {
   /** Resolves once the bytes fit. Rejects with `busy` at the deadline. */
   async wait(bytes: number, deadlineMs: number): Promise<void> {
     this.#waitingRequests += 1;
-    while (!this.fits(bytes) && this.#clock.monotonicMs() < deadlineMs) await this.#unread.wait(deadlineMs);
+    while (!this.fits(bytes) && this.#clock.monotonicMs() < deadlineMs)
+      await new Promise<void>((wake) => this.#unread.wait(wake, deadlineMs));
     this.#waitingRequests -= 1;
     if (!this.fits(bytes))
       throw new KvorumError('busy', 'other connections to this node have not read their replies yet');

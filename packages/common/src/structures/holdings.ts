@@ -7,9 +7,9 @@
  *
  * Time is shared with two trees, of the waiting work and of the time that was lately used: see `takeLeast`.
  *
- * State: the items, and the tree from the first question about shares until the last item is gone. So a resource that is
- * seldom used up does not pay for a tree. Invariants: a node's amount is the sum of the items below it; only the root
- * can be empty.
+ * State: the items, and the tree from the first question about shares until the last item is gone. So a resource that
+ * is seldom used up does not pay for a tree. Invariants: a node's amount is the sum of the items below it; only the
+ * root can be empty.
  */
 
 /** A path in the tree. No holder's path is a prefix of another's. @internal */

@@ -91,39 +91,37 @@ export class BufferPool<Item extends PooledBuffer> {
     return true;
   }
 
-  /** Applies rule 4. `choose` picks among the buffers of the largest holder, which come in the order of their `hold`. */
+  /** Applies rule 4. `choose` picks among the largest holder's buffers, which come in the order of their `hold`. */
   shrink(choose: (buffers: Item[]) => Item): void {
     while (this.bytes > this.#policy.bytesMax()) this.#evict(choose([...this.#buffers.largest()]), 'memory');
   }
 
   /**
-   * Waits for a claim that has found no room, and applies rule 2 meanwhile. Resolves when the claim is worth another
-   * try, and at the latest at `deadlineMs`.
+   * Waits for a claim that has found no room, and applies rule 2 meanwhile. Calls back once, when the claim is worth
+   * another try, and at the latest at `deadlineMs`.
    */
-  wait(deadlineMs = Infinity): Promise<void> {
+  wait(onWake: () => void, deadlineMs = Infinity): void {
     const nowMs = this.#clock.monotonicMs();
     let checkMs = Math.min(deadlineMs, nowMs + this.#settings.timings.congestedStallMsMax);
     for (const buffer of this.#buffers.items()) checkMs = Math.min(checkMs, this.#stallsAtMs(buffer));
-    return new Promise((resolve) => {
-      const wake = (): void => {
-        cancel?.();
-        this.#waiters.delete(wake);
-        resolve();
-      };
-      // Timers run before sockets are polled, so after a pause of this node every reader would look stalled.
-      const checkAfterPoll = (): void =>
-        this.#clock.defer(() => {
-          if (this.#waiters.has(wake) && !this.#evictStalled()) wake();
-        });
-      const cancel = checkMs > nowMs ? this.#clock.setTimer(checkMs - nowMs, checkAfterPoll) : undefined;
-      this.#waiters.add(wake);
-      if (cancel === undefined) checkAfterPoll();
-    });
+    const wake = (): void => {
+      cancel?.();
+      this.#waiters.delete(wake);
+      onWake();
+    };
+    // Timers run before sockets are polled, so after a pause of this node every reader would look stalled.
+    const checkAfterPoll = (): void =>
+      this.#clock.defer(() => {
+        if (this.#waiters.has(wake) && !this.#evictStalled()) wake();
+      });
+    const cancel = checkMs > nowMs ? this.#clock.setTimer(checkMs - nowMs, checkAfterPoll) : undefined;
+    this.#waiters.add(wake);
+    if (cancel === undefined) checkAfterPoll();
   }
 
   /** Lets the waiting claimants try again. */
   wake(): void {
-    for (const wake of this.#waiters) wake();
+    for (const wake of [...this.#waiters]) wake();
   }
 
   /** Rule 1. */
