@@ -5,6 +5,7 @@
  */
 import type { GroupId } from '@kvorum/common';
 import { GroupSweep } from './group-sweep.ts';
+import { SweepRequests } from './sweep-requests.ts';
 import type { FeatureHost } from '../feature-host.ts';
 
 export class IndexSweeper {
@@ -29,7 +30,8 @@ export class IndexSweeper {
     let sweep = this.#sweeps.get(group);
     if (sweep?.isCurrent !== true) {
       sweep?.stop();
-      sweep = new GroupSweep(this.#host, replica, tables, () => this.#nextSequence());
+      const requests = new SweepRequests(this.#host, group, () => this.#nextSequence());
+      sweep = new GroupSweep(this.#host, replica, tables, requests);
       this.#sweeps.set(group, sweep);
     }
     sweep.wake();

@@ -17,19 +17,21 @@
  *
  * State: how far the registrations and their marks are examined, which outlives a pass.
  */
-import type { GroupId, GroupRequest, Layout, Version } from '@kvorum/common';
+import type { GroupId, GroupRequest, Version } from '@kvorum/common';
 import { equalBytes, groupOfKey, NO_KEY, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { IndexMark, Plan } from '@kvorum/common/internal';
 import { dataGroups } from '@kvorum/common/internal';
 import { nodeRequest } from '../../messages/sole-command.ts';
+import type { Work } from '../../scheduling/job.ts';
+import { readStored, sleep } from '../../scheduling/job.ts';
 import type { Orphan } from '../../state/indexes/index-records.ts';
 import { holderOf } from '../../state/indexes/index-records.ts';
 import type { IndexView } from '../../state/indexes/index-table.ts';
 import type { Registration } from '../../state/indexes/registration-table.ts';
 import type { CoordinationView } from '../../state/key-value-machine.ts';
 import { overlap } from '../../storage/cold-read.ts';
-import type { Sweeping } from './sweep-steps.ts';
-import { ask, commitCleanups, readTables } from './sweep-steps.ts';
+import type { FeatureHost } from '../feature-host.ts';
+import type { SweepRequests } from './sweep-requests.ts';
 
 /** The most registrations that end at once. Each takes a request per group. */
 const ENDED_AT_ONCE_MAX = 64;
@@ -44,27 +46,30 @@ interface Examined {
 }
 
 export class SweepPass {
+  readonly #host: FeatureHost;
   readonly #group: GroupId;
   readonly #indexes: IndexView;
   readonly #keys: CoordinationView['keys'];
-  readonly #layout: () => Layout;
+  readonly #requests: SweepRequests;
   /** By the id of the registration. */
   readonly #examined = new Map<Version, Examined>();
   /** The registrations up to this revision had their markers. */
   #checkedUpTo: Version = 0;
 
-  constructor(group: GroupId, { indexes, keys }: Pick<CoordinationView, 'indexes' | 'keys'>, layout: () => Layout) {
+  constructor(host: FeatureHost, group: GroupId, { indexes, keys }: CoordinationView, requests: SweepRequests) {
+    this.#host = host;
     this.#group = group;
     this.#keys = keys;
     this.#indexes = indexes;
-    this.#layout = layout;
+    this.#requests = requests;
   }
 
   /** Returns whether the pass has left work that no later change may announce. */
-  *run(): Sweeping<boolean> {
+  *run(): Work<boolean> {
     const indexes = this.#indexes;
     yield* this.#unregisterAll(this.#lostMarkers());
-    while (indexes.hasEnded) yield* ask([nodeRequest(this.#group, { type: 'index-clean', key: NO_KEY })]);
+    while (indexes.hasEnded)
+      yield* this.#requests.ask([nodeRequest(this.#group, { type: 'index-clean', key: NO_KEY })]);
     yield* this.#deleteOrphans();
     yield* this.#dropMarks();
     yield* this.#checkRemoteMarkers();
@@ -72,15 +77,15 @@ export class SweepPass {
   }
 
   #lostMarkers(): Uint8Array[] {
-    const layout = this.#layout();
+    const layout = this.#host.layout();
     return this.#indexes.registrations
       .filter(({ marker, hasMarker }) => !hasMarker && groupOfKey(layout, marker) === this.#group)
       .map(({ marker }) => marker);
   }
 
   /** Rule 1. */
-  *#checkRemoteMarkers(): Sweeping {
-    const layout = this.#layout();
+  *#checkRemoteMarkers(): Work {
+    const layout = this.#host.layout();
     const unchecked = this.#indexes.registrations
       .filter(
         ({ marker, registeredAt }) => registeredAt > this.#checkedUpTo && groupOfKey(layout, marker) !== this.#group,
@@ -94,7 +99,7 @@ export class SweepPass {
     }
   }
 
-  *#unregisterAll(markers: Uint8Array[]): Sweeping {
+  *#unregisterAll(markers: Uint8Array[]): Work {
     while (markers.length > 0) yield* this.#unregister(markers.splice(0, ENDED_AT_ONCE_MAX));
   }
 
@@ -102,37 +107,37 @@ export class SweepPass {
    * Rule 1. A client writes the marker before it registers. So if the marker is absent after a group had some revision,
    * every registration up to that revision has lost its marker, and a later one is spared.
    */
-  *#unregister(markers: readonly Uint8Array[]): Sweeping {
-    const groups = dataGroups(this.#layout());
-    const replies = yield* ask(groups.map((group) => ({ type: 'revision', group, atLeast: 0 })));
+  *#unregister(markers: readonly Uint8Array[]): Work {
+    const groups = dataGroups(this.#host.layout());
+    const replies = yield* this.#requests.ask(groups.map((group) => ({ type: 'revision', group, atLeast: 0 })));
     const gone = yield* this.#absentAmong(markers, (marker) => marker);
     const requests = groups.flatMap((group, at) => {
       const reply = replies[at];
       const upTo = reply?.type === 'revision' ? reply.served.revision : 0;
       return gone.map((key) => nodeRequest(group, { type: 'index-unregister', key, upTo }));
     });
-    yield* ask(requests.filter(({ group }) => group !== this.#group));
-    yield* ask(requests.filter(({ group }) => group === this.#group));
+    yield* this.#requests.ask(requests.filter(({ group }) => group !== this.#group));
+    yield* this.#requests.ask(requests.filter(({ group }) => group === this.#group));
   }
 
   /** Rule 3. */
-  *#deleteOrphans(): Sweeping {
+  *#deleteOrphans(): Work {
     const cleanups: Plan[] = [];
     for (const index of this.#indexes.registrations.filter(({ orphans }) => orphans > 0)) {
       let from: Uint8Array | undefined;
       do {
         const start = from;
-        const page = yield* readTables(() => (this.#isLive(index) ? this.#indexes.orphansFrom(index, start) : NOTHING));
+        const page = yield* this.#read(() => (this.#isLive(index) ? this.#indexes.orphansFrom(index, start) : NOTHING));
         for (const orphan of page.orphans) cleanups.push(cleanupOfOrphan(index, orphan));
-        if (cleanups.length >= PAGE_KEYS_MAX) yield* commitCleanups(cleanups.splice(0));
+        if (cleanups.length >= PAGE_KEYS_MAX) yield* this.#requests.commit(cleanups.splice(0));
         from = page.next;
       } while (from !== undefined);
     }
-    yield* commitCleanups(cleanups);
+    yield* this.#requests.commit(cleanups);
   }
 
   /** Rules 4 to 6. */
-  *#dropMarks(): Sweeping {
+  *#dropMarks(): Work {
     const marked = this.#indexes.registrations.filter(({ marks }) => marks > 0);
     const ids = new Set(marked.map(({ id }) => id));
     for (const id of this.#examined.keys()) if (!ids.has(id)) this.#examined.delete(id);
@@ -140,16 +145,16 @@ export class SweepPass {
   }
 
   /** Marks that come during the pass may wait for the next one. */
-  *#dropMarksOf(index: Registration): Sweeping {
+  *#dropMarksOf(index: Registration): Work {
     const examined = this.#examinedOf(index);
     while (examined.after < index.newestMark) {
       const { after } = examined;
-      const page = yield* readTables(() => (this.#isLive(index) ? this.#indexes.marksAfter(index, after) : NOTHING));
+      const page = yield* this.#read(() => (this.#isLive(index) ? this.#indexes.marksAfter(index, after) : NOTHING));
       const ofAbsent = new Set(yield* this.#absentAmong(page.marks, ({ record }) => record));
       const ofPresent = page.marks.filter((mark) => !ofAbsent.has(mark));
-      const ofLost = yield* readTables(() => this.#ofLostEntries(index, ofPresent));
+      const ofLost = yield* this.#read(() => this.#ofLostEntries(index, ofPresent));
       const cleanups = Array.from(ofAbsent, (mark) => cleanupOfMark(index, mark));
-      yield* commitCleanups([...cleanups, ...ofLost.map((mark) => cleanupOfLostEntry(index, mark))]);
+      yield* this.#requests.commit([...cleanups, ...ofLost.map((mark) => cleanupOfLostEntry(index, mark))]);
       examined.after = page.next ?? index.newestMark;
     }
   }
@@ -180,15 +185,21 @@ export class SweepPass {
     return this.#indexes.registrationOf(marker)?.id === id;
   }
 
+  /** Reads the group's own tables in a turn of its own. */
+  *#read<Result extends object>(read: () => Result): Work<Result> {
+    yield* sleep(0);
+    return yield* readStored(this.#host.stateStorage, read);
+  }
+
   /** The items whose key is absent. The query for a TTL waits for the key's lock, and returns no value. */
-  *#absentAmong<Item>(items: readonly Item[], keyOf: (item: Item) => Uint8Array): Sweeping<Item[]> {
-    const layout = this.#layout();
+  *#absentAmong<Item>(items: readonly Item[], keyOf: (item: Item) => Uint8Array): Work<Item[]> {
+    const layout = this.#host.layout();
     const readOf = (key: Uint8Array): GroupRequest => ({
       type: 'read',
       group: groupOfKey(layout, key),
       query: { type: 'ttl', key },
     });
-    const replies = yield* ask(items.map(keyOf).map(readOf));
+    const replies = yield* this.#requests.ask(items.map(keyOf).map(readOf));
     const isAbsent = replies.map((reply) => reply.type === 'ttl' && reply.found === undefined);
     return items.filter((_, at) => isAbsent[at]);
   }
