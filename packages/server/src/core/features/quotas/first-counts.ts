@@ -5,18 +5,19 @@
  * State: the counts in progress, which take turns. Invariant: a pin is closed once its count has ended or has become
  * useless.
  */
-import type { CancelTimer, KeyRange } from '@kvorum/common';
+import type { KeyRange } from '@kvorum/common';
 import { encodeUtf8, keysWith, mapKeyToBytes, METADATA_GROUP } from '@kvorum/common';
 import type { Use } from '@kvorum/common/internal';
 import { addUse, hiddenKinds } from '@kvorum/common/internal';
 import type { GroupReplica } from '../../replication/group-replica.ts';
+import type { Work } from '../../scheduling/job.ts';
+import { Job, readStored, sleep } from '../../scheduling/job.ts';
 import { Attachments, OWNER_RECORDS } from '../../state/attachments/attachments.ts';
 import type { LiveKeys } from '../../state/key-value/key-table.ts';
 import { useIn } from '../../state/usage/growth.ts';
 import { countedKeyOf, PageReader, useOf } from '../../state/usage/key-use.ts';
 import { PrefixIndex } from '../../state/usage/prefix-index.ts';
 import type { Tally } from '../../state/usage/usage-table.ts';
-import { Prefetcher } from '../../storage/prefetcher.ts';
 import type { PinnedState } from '../../storage/storage-ports.ts';
 import type { FeatureHost } from '../feature-host.ts';
 
@@ -34,14 +35,13 @@ const HIDDEN_RANGES = [OWNER_RECORDS, keysWith(mapKeyToBytes(hiddenKinds.named))
 
 export class FirstCounts {
   readonly #host: FeatureHost;
-  readonly #prefetcher: Prefetcher;
+  readonly #job: Job;
   readonly #flushing = new Set<GroupReplica>();
   readonly #counts: Count[] = [];
-  #cancelStep: CancelTimer | undefined;
 
   constructor(host: FeatureHost) {
     this.#host = host;
-    this.#prefetcher = new Prefetcher(host.stateStorage, () => this.#schedule(0));
+    this.#job = new Job(host.clock, { run: () => this.#countAll() });
   }
 
   get viewNames(): string[] {
@@ -70,7 +70,7 @@ export class FirstCounts {
   }
 
   stop(): void {
-    this.#cancelStep?.();
+    this.#job.stop();
     for (const { pin } of this.#counts.splice(0)) pin.close();
   }
 
@@ -85,7 +85,7 @@ export class FirstCounts {
     const outermost = tallies.map(({ prefix }) => encodeUtf8(prefix)).filter((key) => index.covering(key).length === 1);
     const ranges = [...HIDDEN_RANGES, ...outermost.map(keysWith)];
     this.#counts.push({ replica, index, pin, keys: tables.keys.storedKeys(pin), ranges });
-    this.#schedule(0);
+    this.#job.start();
   }
 
   /** The replica's tables; undefined if it is closed, or is getting a replica snapshot. */
@@ -94,28 +94,33 @@ export class FirstCounts {
     return isCurrent ? replica.applied.coordination : undefined;
   }
 
-  #schedule(delayMs: number): void {
-    if (this.#counts.length > 0) this.#cancelStep ??= this.#host.clock.setTimer(delayMs, () => this.#step());
+  /** Pauses after each page for as long as it took, so counting takes at most half of the node's time. */
+  *#countAll(): Work {
+    const { clock, stateStorage } = this.#host;
+    yield* sleep(0);
+    while (this.#counts.length > 0) {
+      const count = this.#counts[0] as Count;
+      const step = () => {
+        const startMs = clock.monotonicMs();
+        return { hasMore: this.#countPage(count), durationMs: clock.monotonicMs() - startMs };
+      };
+      const { hasMore, durationMs } = yield* readStored(stateStorage, step);
+      this.#counts.shift();
+      if (hasMore) this.#counts.push(count);
+      else count.pin.close();
+      yield* sleep(durationMs);
+    }
   }
 
-  #step(): void {
-    this.#cancelStep = undefined;
-    const startMs = this.#host.clock.monotonicMs();
-    const count = this.#counts[0] as Count;
+  /** Returns whether the count goes on. Throws `COLD`, and has then changed nothing. */
+  #countPage(count: Count): boolean {
     const { replica, index, ranges } = count;
-    const isWanted = this.#tablesOf(replica)?.usage.tallies.some((tally) => index.all.includes(tally)) === true;
-    if (isWanted) {
-      const page = this.#prefetcher.read(() => nextPageOf(count));
-      if (page === undefined) return;
-      for (const [tally, use] of page.uses) addUse(tally, use);
-      ranges.splice(0, Infinity, ...page.left);
-      for (const tally of index.all) tally.isCounted = ranges.length === 0;
-    }
-    this.#counts.shift();
-    if (isWanted && ranges.length > 0) this.#counts.push(count);
-    else count.pin.close();
-    // Counting takes at most half of the node's time.
-    this.#schedule(this.#host.clock.monotonicMs() - startMs);
+    if (this.#tablesOf(replica)?.usage.tallies.some((tally) => index.all.includes(tally)) !== true) return false;
+    const page = nextPageOf(count);
+    for (const [tally, use] of page.uses) addUse(tally, use);
+    ranges.splice(0, Infinity, ...page.left);
+    for (const tally of index.all) tally.isCounted = ranges.length === 0;
+    return ranges.length > 0;
   }
 }
 
