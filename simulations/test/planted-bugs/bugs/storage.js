@@ -504,7 +504,7 @@ export const storageBugs = [
     area: 'storage',
     wrong: 'A member exports what it has, whatever was acknowledged meanwhile.',
     scenario: 'exports-3',
-    edits: [{ at: 'Exports.start', find: 'ageMsMax: 0', replace: 'ageMsMax: undefined' }],
+    edits: [{ at: 'Exports.#catchUp', find: 'ageMsMax: 0', replace: 'ageMsMax: undefined' }],
   },
   {
     name: 'export-after-a-forwarded-read',
@@ -526,7 +526,7 @@ export const storageBugs = [
     edits: [
       {
         at: 'Exports.#flush',
-        find: 'this.#host.flusher.flushAll(',
+        find: 'flusher.flushAll(',
         replace: '((done) => done())(',
       },
     ],
@@ -539,8 +539,8 @@ export const storageBugs = [
     scenario: 'exports-3',
     edits: [
       {
-        at: 'Exports.#begin',
-        find: 'const { revision } = storedApplied(group, this.#host.stateStorage);',
+        at: 'Exports.#stream',
+        find: 'const { revision } = storedApplied(group, stateStorage);',
         replace: 'const { revision } = applied;',
       },
     ],

@@ -8,7 +8,7 @@
  * State: the exports in flight. Invariant: a view is closed once its client has finished, disconnected or stopped
  * reading, because an open view keeps its disk space in use.
  */
-import type { GroupId, GroupReply, PageEntry, Served } from '@kvorum/common';
+import type { GroupId, GroupReply, PageEntry, Served, Version } from '@kvorum/common';
 import { ANY_PAGE, keysWith, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { ClientAccount, GroupAddress } from '@kvorum/common/internal';
 import { isSaved, Holdings, unlistedAccount } from '@kvorum/common/internal';
@@ -16,8 +16,9 @@ import type { ReaderId } from '../../messages/reader-id.ts';
 import { readerOfClient } from '../../messages/reader-id.ts';
 import { refusal } from '../../messages/replies.ts';
 import { storedDiscardFence } from '../../state/attachments/discard-table.ts';
-import type { LogState } from '../../replication/applied-view.ts';
-import type { ReadSource } from '../../scheduling/read-scheduler.ts';
+import type { Work } from '../../scheduling/job.ts';
+import { Job, sleep, waitFor } from '../../scheduling/job.ts';
+import type { ReadClaim, ReadSource } from '../../scheduling/read-scheduler.ts';
 import { withoutRetainedPages } from '../../state/attachments/retained-filter.ts';
 import { storedApplied } from '../../state/group-state.ts';
 import { withLifetime } from '../../state/key-value/key-record.ts';
@@ -28,29 +29,20 @@ import type { StateRecord, StateSnapshot } from '../../storage/storage-ports.ts'
 import type { Responder } from '../../requests/client-endpoint.ts';
 import type { FeatureHost } from '../feature-host.ts';
 
-interface Export {
-  readonly group: GroupId;
-  readonly served: Served;
-  readonly view: StateSnapshot;
-  readonly reader: ReaderId;
-  readonly entryOf: (record: StateRecord) => PageEntry;
-  readonly isNotRetained: (entry: PageEntry) => boolean;
+interface Export extends GroupAddress {
   readonly responder: Responder;
-  /** The records that were read and not sent yet. */
-  records: readonly StateRecord[];
-  /** The heartbeat rounds since the client last had credit. */
-  idleRounds: number;
-  /** Whether the scheduler has its next page. */
-  isReading: boolean;
+  readonly reader: ReaderId;
+  readonly job: Job;
+  /** The heartbeat rounds since it began to wait for intents, or for credit. */
+  waitedRounds: number;
+  /** Defined once it has a view. */
+  viewName?: string;
+  /** Undefined if its client has left. */
+  lastReply?: GroupReply;
 }
 
-/** An export that waits for the intents up to `served.revision`. */
-interface Blocked extends GroupAddress {
-  readonly served: Served;
-  readonly responder: Responder;
-  readonly reader: ReaderId;
-  roundsLeft: number;
-  partRoundsLeft: number;
+interface PageRead extends ReadClaim {
+  attempt(prefetcher: Prefetcher): void;
 }
 
 /** Enough for the intents of a failed coordinator to be resolved. */
@@ -63,16 +55,12 @@ const CLOSED = refusal('unavailable', 'this node closed its replicas during the 
 
 export class Exports {
   readonly #host: FeatureHost;
-  /** All exports, including those that have no view yet. */
-  readonly #shares = new Holdings<Responder>();
-  readonly #open = new Set<Export>();
-  readonly #blocked = new Set<Blocked>();
-  /** The exports that wait for a flush. */
-  readonly #flushing = new Set<Responder>();
-  readonly #source: ReadSource<Export> = {
-    claimOf: ({ reader }) => ({ reader, isRange: true, operations: 1 }),
-    attempt: (one, prefetcher) => {
-      this.#sendPage(one, prefetcher);
+  readonly #running = new Set<Export>();
+  readonly #shares = new Holdings<Export>();
+  readonly #source: ReadSource<PageRead> = {
+    claimOf: (read) => read,
+    attempt: (read, prefetcher) => {
+      read.attempt(prefetcher);
       return this.#host.settings.limits.exportPageBytes;
     },
   };
@@ -83,7 +71,7 @@ export class Exports {
 
   /** @internal */
   get viewNames(): string[] {
-    return Array.from(this.#open, ({ group, served }) => `an export of group ${group} at revision ${served.revision}`);
+    return [...this.#running].flatMap(({ viewName }) => viewName ?? []);
   }
 
   /** Pushes pages as the client grants credit; the last reply has the revision. */
@@ -100,186 +88,157 @@ export class Exports {
       );
       return;
     }
-    this.#shares.set(responder, account.holder);
-    const reader = readerOfClient(account.holder);
-    const reply = (answer: GroupReply): void => {
-      if (answer.type !== 'page') return this.#refuse(responder, answer);
-      this.#blocked.add({
-        group,
-        splits,
-        served: answer.served,
-        responder,
-        reader,
-        roundsLeft: BLOCKED_ROUNDS_MAX,
-        partRoundsLeft: PART_ROUNDS_MAX,
-      });
-      this.onApplied(group);
-    };
-    // Any query will do: the read only ensures that this member has applied every acknowledged write.
-    const latest = {
-      type: 'local-read',
-      group,
-      splits,
-      query: ANY_PAGE,
-      floor: undefined,
-      ageMsMax: 0,
-      after: undefined,
-    } as const;
-    this.#host.readOwnReplica(latest, { reply });
-  }
-
-  /** Resumes the exports whose intents have finished. @internal */
-  onApplied(group: GroupId): void {
-    if (this.#blocked.size === 0) return void this.#host.applyListeners.delete(this);
-    this.#host.applyListeners.add(this);
-    if (this.#hasParts(group)) return;
-    const intents = this.#stateOf(group)?.coordination?.intents.all ?? [];
-    const oldest = [...intents].find(({ writes }) => writes.length > 0);
-    for (const one of this.#blocked) {
-      if (one.group !== group || (oldest !== undefined && oldest.revision <= one.served.revision)) continue;
-      this.#blocked.delete(one);
-      this.#flush(one);
-    }
-  }
-
-  #stateOf(group: GroupId): LogState | undefined {
-    return this.#host.replicas.get(group)?.applied;
-  }
-
-  #hasParts(group: GroupId): boolean {
-    return [...(this.#stateOf(group)?.coordination?.intents.all ?? [])].some(({ isPart }) => isPart);
-  }
-
-  #flush(one: Blocked): void {
-    const { group, responder } = one;
-    const lastPart = () => this.#stateOf(group)?.coordination?.intents.lastFinishedPart;
-    const before = lastPart();
-    if (this.#host.logStorage.isFull) return this.#refuse(responder, refusal('unavailable', NO_SPACE));
-    this.#flushing.add(responder);
-    this.#host.flusher.flushAll(() => {
-      if (!this.#flushing.delete(responder)) return;
-      if (lastPart() === before) return this.#begin(one);
-      this.#blocked.add(one);
-      this.onApplied(group);
+    const job = new Job(this.#host.clock, {
+      run: () => this.#run(one),
+      mayGoOn: () => !responder.isAbandoned(),
+      onEnd: () => this.#end(one, one.lastReply),
     });
-  }
-
-  #refuse(responder: Responder, why: GroupReply): void {
-    this.#shares.delete(responder);
-    responder.reply(why);
-  }
-
-  #begin({ group, splits, served: { node, ballot }, responder, reader }: Blocked): void {
-    const replica = this.#host.replicas.get(group);
-    if (replica?.hasState !== true || replica.applied.isBeingReplaced) {
-      this.#refuse(responder, refusal('unavailable', `group ${group} is installing a snapshot; retry later`));
-      return;
-    }
-    const { applied } = replica;
-    if (applied.splits !== splits) {
-      this.#refuse(responder, refusal('wrong-group', `group ${group} was split before its export began`));
-      return;
-    }
-    const view = this.#host.stateStorage.snapshot(group, keysWith(Uint8Array.of(MACHINE_RECORD)));
-    const { revision } = storedApplied(group, this.#host.stateStorage);
-    const { logMs } = applied;
-    const entryOf = (record: StateRecord): PageEntry => {
-      const entry = applied.entryOf(record);
-      return entry.deadlineMs === undefined ? entry : withLifetime(entry, { deadlineMs: entry.deadlineMs }, logMs);
-    };
-    const discardedBefore = storedDiscardFence({ group, storage: this.#host.stateStorage });
-    const one: Export = {
-      group,
-      served: { node, ballot, revision },
-      view,
-      reader,
-      entryOf,
-      isNotRetained: withoutRetainedPages(discardedBefore),
-      responder,
-      records: [],
-      idleRounds: 0,
-      isReading: false,
-    };
-    this.#open.add(one);
-    responder.onCredit(() => this.#push(one));
-    this.#push(one);
-  }
-
-  /** Sends one page per turn, so that other work can run. */
-  #push(one: Export): void {
-    if (!this.#isWanted(one) || one.isReading || one.responder.credit === 0) return;
-    one.idleRounds = 0;
-    one.isReading = true;
-    this.#host.readScheduler.run(this.#source, one);
-  }
-
-  /** Ends the export if its client has left. */
-  #isWanted(one: Export): boolean {
-    if (this.#open.has(one) && one.responder.isAbandoned()) this.#end(one);
-    return this.#open.has(one);
-  }
-
-  /**
-   * Reads and sends the next page. A read that finds only tombstones sends an empty page, so that the client does not
-   * time out.
-   */
-  #sendPage(one: Export, prefetcher: Prefetcher): void {
-    const { responder, view, served } = one;
-    if (!this.#isWanted(one)) return;
-    const nextPart = (): readonly StateRecord[] =>
-      view.next(this.#host.settings.limits.exportPageBytes, new SkipBudget());
-    const records = one.records.length > 0 ? one.records : prefetcher.read(nextPart);
-    if (records === undefined) return;
-    if (records.length === 0) {
-      this.#end(one);
-      responder.reply({ type: 'revision', served });
-      return;
-    }
-    const live = records.filter(({ value }) => value !== undefined);
-    const entries = live
-      .slice(0, PAGE_KEYS_MAX)
-      .map(one.entryOf)
-      .filter((entry) => isSaved(entry.key) && one.isNotRetained(entry));
-    one.records = live.slice(PAGE_KEYS_MAX);
-    responder.push({ type: 'page', entries, count: entries.length, next: undefined, served });
-    one.isReading = false;
-    this.#host.clock.defer(() => this.#push(one));
-  }
-
-  #end(one: Export): void {
-    one.view.close();
-    this.#open.delete(one);
-    this.#shares.delete(one.responder);
+    const one: Export = { group, splits, responder, reader: readerOfClient(account.holder), job, waitedRounds: 0 };
+    this.#running.add(one);
+    this.#shares.set(one, account.holder);
+    responder.onCredit(() => job.wake());
+    job.start();
   }
 
   onHeartbeatRound(): void {
-    for (const one of this.#blocked) {
-      if (one.partRoundsLeft > 0 && this.#hasParts(one.group) && !one.responder.isAbandoned()) one.partRoundsLeft -= 1;
-      else one.roundsLeft -= 1;
-      if (one.roundsLeft > 0) continue;
-      this.#blocked.delete(one);
-      const message = `group ${one.group} waits for the outcome of a transaction across partitions; retry later`;
-      this.#refuse(one.responder, refusal('unavailable', message));
-    }
-    for (const one of this.#open) {
-      if (!one.isReading) one.idleRounds += 1;
-      if (one.idleRounds <= this.#host.settings.timings.exportIdleRoundsMax) continue;
-      this.#end(one);
-      one.responder.reply(
-        refusal('unavailable', `the export of group ${one.group} timed out because the client stopped reading`),
-      );
+    for (const one of this.#running) {
+      one.waitedRounds += 1;
+      one.job.wake();
     }
   }
 
   /** Closes every view, and tells the clients, whose connections may outlive the replicas. */
   stop(): void {
-    for (const responder of this.#flushing) this.#refuse(responder, CLOSED);
-    this.#flushing.clear();
-    for (const { responder } of this.#blocked) this.#refuse(responder, CLOSED);
-    this.#blocked.clear();
-    for (const one of this.#open) {
-      this.#end(one);
-      one.responder.reply(CLOSED);
+    for (const one of this.#running) {
+      one.job.stop();
+      this.#end(one, CLOSED);
     }
+  }
+
+  #end(one: Export, reply: GroupReply | undefined): void {
+    this.#running.delete(one);
+    this.#shares.delete(one);
+    if (reply !== undefined) one.responder.reply(reply);
+  }
+
+  *#run(one: Export): Work {
+    const answer = yield* this.#catchUp(one);
+    if (answer.type !== 'page') one.lastReply = answer;
+    else one.lastReply = (yield* this.#flush(one, answer.served.revision)) ?? (yield* this.#stream(one, answer.served));
+  }
+
+  /** Any query will do: the read only ensures that this member has applied every acknowledged write. */
+  #catchUp({ group, splits }: Export): Work<GroupReply> {
+    const freshness = { floor: undefined, ageMsMax: 0, after: undefined };
+    const latest = { type: 'local-read', group, splits, query: ANY_PAGE, ...freshness } as const;
+    return waitFor((reply) => this.#host.readOwnReplica(latest, { reply }));
+  }
+
+  /** Flushes once the intents up to the revision and all parts have finished. Returns a refusal if it cannot. */
+  *#flush(one: Export, revision: Version): Work<GroupReply | undefined> {
+    const { flusher, logStorage } = this.#host;
+    const { group } = one;
+    one.waitedRounds = 0;
+    for (;;) {
+      if (!(yield* this.#awaitIntents(one, revision))) {
+        const message = `group ${group} waits for the outcome of a transaction across partitions; retry later`;
+        return refusal('unavailable', message);
+      }
+      if (logStorage.isFull) return refusal('unavailable', NO_SPACE);
+      const lastPart = this.#intentsOf(group)?.lastFinishedPart;
+      yield* waitFor((done) => flusher.flushAll(done));
+      if (this.#intentsOf(group)?.lastFinishedPart === lastPart) return undefined;
+    }
+  }
+
+  /** Returns false if the wait has timed out. */
+  *#awaitIntents(one: Export, revision: Version): Work<boolean> {
+    const listener = { onApplied: (group: GroupId) => group === one.group && one.job.wake() };
+    this.#host.applyListeners.add(listener);
+    try {
+      for (;;) {
+        const intents = [...(this.#intentsOf(one.group)?.all ?? [])];
+        const hasParts = intents.some(({ isPart }) => isPart);
+        if (!hasParts && !intents.some((each) => each.writes.length > 0 && each.revision <= revision)) return true;
+        if (one.waitedRounds >= BLOCKED_ROUNDS_MAX + (hasParts ? PART_ROUNDS_MAX : 0)) return false;
+        yield* sleep();
+      }
+    } finally {
+      this.#host.applyListeners.delete(listener);
+    }
+  }
+
+  #intentsOf(group: GroupId) {
+    return this.#host.replicas.get(group)?.applied.coordination?.intents;
+  }
+
+  /** Sends what the storage has now, and returns the last reply. */
+  *#stream(one: Export, { node, ballot }: Served): Work<GroupReply> {
+    const { replicas, stateStorage } = this.#host;
+    const { group } = one;
+    const replica = replicas.get(group);
+    if (replica?.hasState !== true || replica.applied.isBeingReplaced)
+      return refusal('unavailable', `group ${group} is installing a snapshot; retry later`);
+    const { applied } = replica;
+    if (applied.splits !== one.splits)
+      return refusal('wrong-group', `group ${group} was split before its export began`);
+    const { revision } = storedApplied(group, stateStorage);
+    const { logMs } = applied;
+    const entryOf = (record: StateRecord): PageEntry => {
+      const entry = applied.entryOf(record);
+      return entry.deadlineMs === undefined ? entry : withLifetime(entry, { deadlineMs: entry.deadlineMs }, logMs);
+    };
+    const isNotRetained = withoutRetainedPages(storedDiscardFence({ group, storage: stateStorage }));
+    const entriesOf = (records: readonly StateRecord[]): PageEntry[] =>
+      records.map(entryOf).filter((entry) => isSaved(entry.key) && isNotRetained(entry));
+    const view = stateStorage.snapshot(group, keysWith(Uint8Array.of(MACHINE_RECORD)));
+    one.viewName = `an export of group ${group} at revision ${revision}`;
+    try {
+      return yield* this.#sendPages(one, view, entriesOf, { node, ballot, revision });
+    } finally {
+      view.close();
+    }
+  }
+
+  /**
+   * Sends one page per turn, so that other work can run. A read that finds only tombstones sends an empty page, so that
+   * the client does not time out.
+   */
+  *#sendPages(
+    one: Export,
+    view: StateSnapshot,
+    entriesOf: (records: readonly StateRecord[]) => PageEntry[],
+    served: Served,
+  ): Work<GroupReply> {
+    const { clock, settings } = this.#host;
+    const { group, responder } = one;
+    let unsent: readonly StateRecord[] = [];
+    for (;;) {
+      one.waitedRounds = 0;
+      while (responder.credit === 0) {
+        if (one.waitedRounds > settings.timings.exportIdleRoundsMax)
+          return refusal('unavailable', `the export of group ${group} timed out because the client stopped reading`);
+        yield* sleep();
+      }
+      const next = () => (unsent.length > 0 ? unsent : view.next(settings.limits.exportPageBytes, new SkipBudget()));
+      const records = yield* this.#readInTurn(one, next);
+      if (records.length === 0) return { type: 'revision', served };
+      const live = records.filter(({ value }) => value !== undefined);
+      const entries = entriesOf(live.slice(0, PAGE_KEYS_MAX));
+      unsent = live.slice(PAGE_KEYS_MAX);
+      responder.push({ type: 'page', entries, count: entries.length, next: undefined, served });
+      yield* waitFor((resume) => clock.defer(resume));
+    }
+  }
+
+  /** Reads when the scheduler gives the client its turn. What follows, up to the next wait, is charged to it too. */
+  #readInTurn<Result extends object>({ reader, job }: Export, read: () => Result): Work<Result> {
+    return waitFor((resume) => {
+      const attempt = (prefetcher: Prefetcher): void => {
+        const result = job.isRunning ? prefetcher.read(read) : undefined;
+        if (result !== undefined) resume(result);
+      };
+      this.#host.readScheduler.run(this.#source, { reader, isRange: true, operations: 1, attempt });
+    });
   }
 }
