@@ -20,6 +20,8 @@ import type { GroupId, NodeId, Version } from '@kvorum/common';
 import { METADATA_GROUP, PARTITIONS_MAX } from '@kvorum/common';
 import type { ErasureStatus } from '@kvorum/common/internal';
 import { needsRaise } from '@kvorum/common/internal';
+import type { Work } from '../../scheduling/job.ts';
+import { Job, sleep, waitFor } from '../../scheduling/job.ts';
 import type { PurgedFiles } from '../../storage/disposal.ts';
 import { readSealed, seal } from '../../storage/sealed-record.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
@@ -54,20 +56,17 @@ const PAUSE_ROUNDS_MAX = 6000;
 export class Eraser {
   readonly #host: FeatureHost;
   readonly #viewNames: () => readonly string[];
+  /** Runs one erasure, and is woken in each heartbeat round. */
+  readonly #job: Job;
   /** The data groups that had data on the node at its last erasure, each with the purge that it had completed. */
   #erased: ReadonlyMap<GroupId, Version> = new Map();
   /** Counts up to `CONFIRM_ROUNDS`, which confirms `#erased`. */
   #calmRounds = 0;
-  #targets: ReadonlyMap<GroupId, Target> | undefined;
-  /**
-   * The data groups that awaited deletion when the targets were taken. The erasure leaves their records in the files.
-   */
-  #spared: readonly GroupId[] = [];
   #isRewriting = false;
-  /** The rounds that the current step has waited. */
+  /** The rounds that the due erasure has waited for its start. */
   #waitedRounds = 0;
-  /** The pause before a retry; 0 unless the erasure in progress has lacked space. */
-  #retryRounds = 0;
+  /** Whether the erasure in progress has lacked space. */
+  #lacksSpace = false;
   /** The rounds left in the pause between erasures. It grows during a rewrite, and counts down afterwards. */
   #pauseRounds = 0;
   /** Whether the files may hold data; false once a drained node has erased. */
@@ -75,12 +74,12 @@ export class Eraser {
   /** The readers that were open at the end of the last erasure. */
   #oldReaders: readonly string[] = [];
   #setAside: readonly string[];
-  #isStopped = false;
 
   /** `viewNames` names the features' open views of the storage. Throws CorruptRecord or UnknownFormat. */
   constructor(host: FeatureHost, viewNames: () => readonly string[]) {
     this.#host = host;
     this.#viewNames = viewNames;
+    this.#job = new Job(host.clock, { run: () => this.#erase() });
     const record = host.nodeRecords?.read(RECORD);
     if (record !== undefined)
       readSealed(record, 'the record of the last erasure', RECORD_FORMAT, (reader) => {
@@ -101,11 +100,11 @@ export class Eraser {
     });
     if (groups.length === 0 && this.#erased.size === 0 && !this.#isDrained()) return undefined;
     if (this.#setAside.length > 0) this.#setAside = this.#host.purgedFiles?.setAsideFolders() ?? [];
-    const readers = this.#readers().filter((name) => this.#targets !== undefined || this.#oldReaders.includes(name));
+    const readers = this.#readers().filter((name) => this.#job.isRunning || this.#oldReaders.includes(name));
     return {
       groups,
       hasFormerReplicas: this.#host.leftovers().length > 0 || this.#hasDeletedData(),
-      lacksSpace: this.#retryRounds > 0,
+      lacksSpace: this.#lacksSpace,
       isBlocked: this.#isBlocked() && readers.length > 0,
       readers,
       setAside: this.#setAside,
@@ -113,18 +112,15 @@ export class Eraser {
   }
 
   onHeartbeatRound(): void {
-    const { purgedFiles } = this.#host;
-    if (purgedFiles === undefined || this.#isBlocked()) return;
+    if (this.#host.purgedFiles === undefined || this.#isBlocked()) return;
     const change = this.#isRewriting ? PAUSE_FACTOR : -1;
     this.#pauseRounds = Math.max(0, Math.min(this.#pauseRounds + change, PAUSE_ROUNDS_MAX));
-    if (this.#isRewriting) return;
-    if (this.#targets === undefined) this.#beginIfDue();
-    else if (this.#retryRounds > 0) this.#retry(this.#targets, purgedFiles);
-    else this.#compactLogs(this.#targets, purgedFiles);
+    if (this.#job.isRunning) this.#job.wake();
+    else this.#beginIfDue();
   }
 
   stop(): void {
-    this.#isStopped = true;
+    this.#job.stop();
   }
 
   /** Each of these keeps the files open that existed when it began. */
@@ -165,7 +161,7 @@ export class Eraser {
     );
   }
 
-  /** Begins an erasure if one is due (steps 1 and 2). */
+  /** Begins an erasure if one is due (step 1). */
   #beginIfDue(): void {
     const host = this.#host;
     const replicas = this.#replicas();
@@ -185,84 +181,81 @@ export class Eraser {
     this.#waitedRounds += 1;
     if (this.#pauseRounds > 0 || this.#waitedRounds <= (isSettled ? 1 : waitRoundsMax)) return;
     this.#waitedRounds = 0;
-    const targetOf = (replica: GroupReplica): Target => {
-      const purge = completedBy(replica);
-      const index = purge > (this.#erased.get(replica.group) ?? 0) ? replica.applied.index : 0;
-      return { replica, purge, index };
-    };
-    this.#targets = new Map(replicas.map((replica) => [replica.group, targetOf(replica)]));
-    this.#spared = leftovers.filter((group) => group !== METADATA_GROUP);
-    host.flusher.flushAll(() => undefined);
+    this.#job.start();
   }
 
-  /**
-   * Compacts the logs of the targets. A log is compacted only after the flush, and not while a replica snapshot needs
-   * its entries.
-   */
-  #compactLogs(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles): void {
-    const host = this.#host;
-    this.#waitedRounds += 1;
-    const left = [...targets.values()].filter(({ replica, index }) => replica.log.compactedIndex < index);
-    if (left.some(({ replica }) => host.replicas.get(replica.group) !== replica)) this.#reset();
-    else if (left.length > 0) host.flusher.trimLogs((group) => this.#trimIndexOf(targets.get(group)));
-    else this.#rewrite(targets, files);
-  }
-
-  #trimIndexOf(target: Target | undefined): number {
-    if (target === undefined) return 0;
-    const { replica, index } = target;
-    const isBehind = (node: NodeId): boolean =>
-      this.#host.isAlive(node) && (replica.log.acceptedIndexOf?.(node) ?? index) < index;
-    return this.#waitedRounds <= WAIT_ROUNDS_MAX && replica.hosts.some(isBehind) ? 0 : index;
-  }
-
-  /** Rewrites the files (step 3). */
-  #rewrite(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles): void {
-    this.#isRewriting = true;
-    const done = (isErased: boolean): void => this.#end(targets, files, isErased);
-    this.#host.loop.whenCommitted(() => this.#isStopped || files.erase(done, this.#retryRounds > 0));
-  }
-
-  /**
-   * Repeats a failed rewrite after its pause. A new purge starts over at once, because an operator who has freed space
-   * repeats the purge.
-   */
-  #retry(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles): void {
-    this.#waitedRounds += 1;
-    if ([...targets.values()].some(({ replica, purge }) => completedBy(replica) > purge)) this.#reset();
-    else if (this.#waitedRounds > this.#retryRounds) this.#rewrite(targets, files);
-  }
-
-  #reset(): void {
-    this.#targets = undefined;
-    this.#waitedRounds = 0;
-    this.#retryRounds = 0;
-  }
-
-  /** Records the result of a rewrite, or schedules a retry (step 4). */
-  #end(targets: ReadonlyMap<GroupId, Target>, files: PurgedFiles, isErased: boolean): void {
-    if (this.#isStopped) return;
-    const { logger } = this.#host;
-    this.#isRewriting = false;
-    if (!isErased) {
-      this.#waitedRounds = 0;
-      this.#retryRounds = Math.min(2 * this.#retryRounds || RETRY_ROUNDS_MIN, PAUSE_ROUNDS_MAX);
-      const message =
-        this.#host.scrub?.isDamaged === true
-          ? 'a damaged file holds up the erasure of purged values; retrying'
-          : 'too little disk space to erase purged values; retrying. If this repeats, free some disk space';
-      return logger.warn(message, { event: 'purge.delayed' });
-    }
-    this.#reset();
-    this.#mayHoldData = targets.size > 0;
+  /** Steps 2 to 4. */
+  *#erase(): Work {
+    const { flusher, logger } = this.#host;
+    const files = this.#host.purgedFiles as PurgedFiles;
+    const targets = this.#replicas().map((replica) => this.#targetOf(replica));
+    // The erasure leaves the records of the groups that await deletion in the files.
+    const spared = this.#host.leftovers().filter((group) => group !== METADATA_GROUP);
+    flusher.flushAll(() => undefined);
+    const isErased = (yield* this.#compactLogs(targets)) && (yield* this.#rewrite(targets, files));
+    this.#lacksSpace = false;
+    if (!isErased) return;
+    this.#mayHoldData = targets.length > 0;
     this.#oldReaders = this.#readers();
     this.#setAside = files.setAsideFolders();
-    this.#erased = new Map(
-      [...targets.keys(), ...this.#spared].map((group) => [group, targets.get(group)?.purge ?? 0]),
-    );
+    const purges = new Map(targets.map(({ replica, purge }) => [replica.group, purge]));
+    this.#erased = new Map([...purges.keys(), ...spared].map((group) => [group, purges.get(group) ?? 0]));
     this.#calmRounds = 0;
     this.#writeRecord();
-    if (targets.size > 0) logger.info('the purged values are erased from the files', { event: 'purge.erased' });
+    if (targets.length > 0) logger.info('the purged values are erased from the files', { event: 'purge.erased' });
+  }
+
+  #targetOf(replica: GroupReplica): Target {
+    const purge = completedBy(replica);
+    const index = purge > (this.#erased.get(replica.group) ?? 0) ? replica.applied.index : 0;
+    return { replica, purge, index };
+  }
+
+  /**
+   * Returns false if a replica is closed before its log is compacted. A log is compacted only after the flush, and not
+   * while a replica snapshot needs its entries.
+   */
+  *#compactLogs(targets: readonly Target[]): Work<boolean> {
+    const { replicas, flusher } = this.#host;
+    for (let rounds = 1; ; rounds += 1) {
+      yield* sleep();
+      const left = targets.filter(({ replica, index }) => replica.log.compactedIndex < index);
+      if (left.some(({ replica }) => replicas.get(replica.group) !== replica)) return false;
+      if (left.length === 0) return true;
+      const ready = targets.filter((target) => rounds > WAIT_ROUNDS_MAX || !this.#hasFollowerBehind(target));
+      const indexes = new Map(ready.map(({ replica, index }) => [replica.group, index]));
+      flusher.trimLogs((group) => indexes.get(group) ?? 0);
+    }
+  }
+
+  #hasFollowerBehind({ replica, index }: Target): boolean {
+    const isBehind = (node: NodeId): boolean => (replica.log.acceptedIndexOf?.(node) ?? index) < index;
+    return replica.hosts.some((node) => this.#host.isAlive(node) && isBehind(node));
+  }
+
+  /**
+   * Rewrites the files, and repeats a failed rewrite after a pause. Returns false if a new purge comes during a pause.
+   * The erasure then starts over at once, because an operator who has freed space repeats the purge.
+   */
+  *#rewrite(targets: readonly Target[], files: PurgedFiles): Work<boolean> {
+    const { loop, logger, scrub } = this.#host;
+    for (let retryRounds = RETRY_ROUNDS_MIN; ; retryRounds = Math.min(2 * retryRounds, PAUSE_ROUNDS_MAX)) {
+      this.#isRewriting = true;
+      yield* waitFor((done) => loop.whenCommitted(done));
+      const isErased = yield* waitFor<boolean>((done) => files.erase(done, this.#lacksSpace));
+      this.#isRewriting = false;
+      if (isErased) return true;
+      this.#lacksSpace = true;
+      const message =
+        scrub?.isDamaged === true
+          ? 'a damaged file holds up the erasure of purged values; retrying'
+          : 'too little disk space to erase purged values; retrying. If this repeats, free some disk space';
+      logger.warn(message, { event: 'purge.delayed' });
+      for (let rounds = 0; rounds <= retryRounds; rounds += 1) {
+        yield* sleep();
+        if (targets.some(({ replica, purge }) => completedBy(replica) > purge)) return false;
+      }
+    }
   }
 
   /** Counts the calm rounds that confirm an erasure (step 5). */
