@@ -10,10 +10,12 @@
  * State: the cuts that replicas have reached, and the turn in progress. The progress is in the storage alone.
  * Invariant: after every commit, a group's shadows are the division of its stored records below the cursor.
  */
-import type { CancelTimer, GroupId, Layout } from '@kvorum/common';
+import type { GroupId, Layout } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
 import type { Counts } from '@kvorum/common/internal';
 import { countsOf, plannedCountsOf } from '@kvorum/common/internal';
+import type { Work } from '../../scheduling/job.ts';
+import { Job, sleep, waitFor } from '../../scheduling/job.ts';
 import { Division, isCutFlush } from '../../state/splits/division.ts';
 import { storedApplied } from '../../state/group-state.ts';
 import type { Flush, FlushSteps } from '../../storage/record-span.ts';
@@ -54,6 +56,7 @@ export class Shadows {
   readonly #host: FeatureHost;
   readonly #sizes: CopySizes;
   readonly #pace: CopyPace;
+  readonly #job: Job;
   /** The counts of the cut that each replica has reached, until its commit. */
   readonly #cuts = new Map<GroupReplica, Counts>();
   /** The groups whose shadows a commit in flight may drop. */
@@ -63,9 +66,6 @@ export class Shadows {
   /** The last layout under which no replica had or needed shadows. */
   #idleUnder: Layout | undefined;
   #turn: Turn | undefined;
-  /** Defined during the pause before a turn. */
-  #cancelPause: CancelTimer | undefined;
-  #isStopped = false;
 
   constructor(host: FeatureHost) {
     const { limits } = host.settings;
@@ -75,6 +75,7 @@ export class Shadows {
       commitBytes: Math.min(limits.flushBytes, writeBytesWithin(limits)),
     };
     this.#pace = new CopyPace(limits, this.#sizes.commitBytes);
+    this.#job = new Job(host.clock, { run: () => this.#takeTurns() });
   }
 
   /** `isSupported` says whether the storage has shadows, and all data replicas have a log and the built-in machine. */
@@ -113,13 +114,14 @@ export class Shadows {
     if (replica === undefined || isBeingReplaced(replica)) return false;
     this.#cuts.set(replica, counts);
     if (this.isReady(group, counts)) return true;
-    this.#workAfter(0);
+    // This is the middle of the replica's step.
+    this.#host.clock.defer(() => this.#job.start());
     return false;
   }
 
   /** Whether the group's flushes wait for a copy, or are mirrored. */
   slowsFlushesOf(group: GroupId): boolean {
-    return this.#isWorking() || this.#host.stateStorage.shadowNote?.(group) !== undefined;
+    return this.#job.isRunning || this.#host.stateStorage.shadowNote?.(group) !== undefined;
   }
 
   /** A replica snapshot has replaced the group's state, and with it the shadows. */
@@ -132,7 +134,7 @@ export class Shadows {
 
   /** See `FlusherHost`. A flush that is not mirrored drops the shadows. */
   mirror(replica: GroupReplica, flush: Flush, bytes: number): MirroredFlush {
-    if (this.#isWorking()) this.#keepAheadOf(bytes);
+    if (this.#job.isRunning) this.#keepAheadOf(bytes);
     const { group } = replica;
     const storage = this.#host.stateStorage;
     if (storage.shadowNote?.(group) === undefined && !isCutFlush(flush)) return flush;
@@ -151,52 +153,42 @@ export class Shadows {
   }
 
   onHeartbeatRound(): void {
-    if (!this.#isWorking() && (this.#cuts.size > 0 || this.#host.layout() !== this.#idleUnder)) this.#work();
+    if (this.#cuts.size > 0 || this.#host.layout() !== this.#idleUnder) this.#job.start();
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.#cancelPause?.();
-  }
-
-  #isWorking(): boolean {
-    return this.#turn !== undefined || this.#cancelPause !== undefined;
+    this.#job.stop();
   }
 
   /** Ends the pause if the copy falls behind a flush of this size. */
   #keepAheadOf(flushedBytes: number): void {
     this.#pace.onFlush(flushedBytes);
-    if (!this.#pace.isBehind) return;
-    this.#cancelPause?.();
-    this.#cancelPause = undefined;
-    this.#workAfter(0);
+    if (this.#pace.isBehind) this.#host.clock.defer(() => this.#job.wake());
   }
 
-  #workAfter(pauseMs: number): void {
-    if (this.#turn !== undefined || this.#isStopped) return;
-    this.#cancelPause ??= this.#host.clock.setTimer(pauseMs, () => this.#work());
+  /** Replicas that stand at a cut come first, and get no pauses. */
+  *#takeTurns(): Work {
+    const { flusher, loop } = this.#host;
+    for (let replica = this.#nextReplica(); replica !== undefined; replica = this.#nextReplica()) {
+      const turn: Turn = { replica, isVoid: false, pauseMs: 0 };
+      this.#turn = turn;
+      yield* waitFor((done) => flusher.runBetweenFlushes(turn.replica, this.#steps(turn), () => turn.isVoid, done));
+      this.#turn = undefined;
+      if (this.#cuts.has(replica)) loop.wake(replica.group);
+      yield* sleep(this.#cuts.size > 0 || this.#pace.isBehind ? 0 : turn.pauseMs);
+    }
+    this.#pace.onIdle();
   }
 
-  /** Begins the next turn. Replicas that stand at a cut come first, and get no pauses. */
-  #work(): void {
-    this.#cancelPause = undefined;
-    const { replicas, flusher } = this.#host;
+  #nextReplica(): GroupReplica | undefined {
+    const { replicas } = this.#host;
     for (const replica of this.#cuts.keys()) if (replicas.get(replica.group) !== replica) this.#cuts.delete(replica);
     const layout = this.#host.layout();
     const concerned = [...this.#cuts.keys(), ...this.#dataReplicas()].filter(
       (each) => this.#neededCountsOf(each) !== undefined || this.#hasShadows(each),
     );
     this.#idleUnder = concerned.length === 0 && plannedCountsOf(layout) === undefined ? layout : undefined;
-    const replica = concerned.find((each) => !isBeingReplaced(each) && this.#hasWork(each));
-    if (replica === undefined) return this.#pace.onIdle();
-    const turn: Turn = { replica, isVoid: false, pauseMs: 0 };
-    this.#turn = turn;
-    const end = (): void => {
-      this.#turn = undefined;
-      if (this.#cuts.has(replica)) this.#host.loop.wake(replica.group);
-      this.#workAfter(this.#cuts.size > 0 || this.#pace.isBehind ? 0 : turn.pauseMs);
-    };
-    flusher.runBetweenFlushes(replica, this.#steps(turn), () => turn.isVoid, end);
+    return concerned.find((each) => !isBeingReplaced(each) && this.#hasWork(each));
   }
 
   #hasWork(replica: GroupReplica): boolean {
