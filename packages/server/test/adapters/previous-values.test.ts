@@ -1,12 +1,13 @@
 /** Two replicas of one log, one of them on real files, flush, crash and install snapshots at different times. */
 import { keysWith, Writer } from '@kvorum/common';
-import { Noise } from '@kvorum/testing';
+import { ManualClock, Noise } from '@kvorum/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import * as rig from '@kvorum/test-support/core/rig';
 import { b, historyOf, put, remove, setHistory, text } from '@kvorum/test-support/core/values';
 import { runsOf, seedsUpTo } from '@kvorum/test-support/sample';
 import { spansOf } from '../../src/core/index.ts';
 import { runFlushSteps } from '../../src/core/hosting/flush-steps.ts';
+import { Job } from '../../src/core/scheduling/job.ts';
 import { DEFERRED_BYTES_MAX } from '../../src/core/state/batch.ts';
 import { isPartKey } from '../../src/core/state/history/previous-records.ts';
 import { FoundRecords, lookUpSealed } from '../../src/core/storage/look-up.ts';
@@ -47,7 +48,8 @@ class Follower {
     const flush = (this.flush ??= this.replica.state.startFlush());
     const { state } = this.storage.ports;
     const host = { storage: state, bytesMax: 300_000, mayGoOn: () => steps-- > 0, onWritten: () => undefined };
-    if (flush?.steps) await new Promise((done) => runFlushSteps(host, GROUP, flush.steps, done));
+    const run = () => runFlushSteps(host, GROUP, flush.steps);
+    if (flush?.steps) await new Promise((onEnd) => new Job(new ManualClock(), { run, onEnd }).start());
     if (flush && steps >= 0)
       await new Promise((done) => state.commit([{ group: GROUP, records: flush.records }], done));
   }

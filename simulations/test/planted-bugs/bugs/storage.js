@@ -200,11 +200,13 @@ export const storageBugs = [
     edits: [
       {
         at: 'Flusher.#write',
-        find: 'this.#storage.commit(mutations, done);',
+        find: 'yield* waitFor((done) => this.#storage.commit(mutations, done));',
         replace:
           'const only = (isIndex) => mutations.map(({ group, records }) => ({ group, records: { *[Symbol.iterator]() {\n' +
           '  for (const record of records) if ((record.bytes[record.start] === 0x6d) === isIndex) yield record; } } }));\n' +
-          'this.#storage.commit(only(true), () => this.#clock.setTimer(100, () => this.#storage.commit(only(false), done)));',
+          'yield* waitFor((done) => this.#storage.commit(only(true), done));\n' +
+          'yield* sleep(100);\n' +
+          'yield* waitFor((done) => this.#storage.commit(only(false), done));',
       },
     ],
   },

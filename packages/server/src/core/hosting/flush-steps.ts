@@ -1,7 +1,8 @@
 /** Runs the reads and writes that must precede a group's flush, one at a time. Stateless. */
 import type { Clock, GroupId } from '@kvorum/common';
+import type { Work } from '../scheduling/job.ts';
+import { readStored, waitFor } from '../scheduling/job.ts';
 import { lookUpSealed } from '../storage/look-up.ts';
-import { Prefetcher } from '../storage/prefetcher.ts';
 import type { FlushSteps } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateMutation } from '../storage/storage-ports.ts';
 
@@ -17,29 +18,32 @@ export interface StepHost {
   onWritten(mutation: StateMutation): void;
 }
 
-export function runFlushSteps(host: StepHost, group: GroupId, steps: FlushSteps, done: () => void): void {
-  const { clock, storage, bytesMax } = host;
-  const next = (found?: Uint8Array): void => {
-    const step = host.mayGoOn() ? steps.next(found).value : undefined;
-    if (step === undefined) return done();
+export function* runFlushSteps(host: StepHost, group: GroupId, steps: FlushSteps): Work {
+  const { clock, storage } = host;
+  let found: Uint8Array | undefined;
+  while (host.mayGoOn()) {
+    const step = steps.next(found).value;
+    if (step === undefined) return;
+    found = step.type === 'look-up' ? yield* lookUp(host, group, step.keys) : undefined;
     if (step.type === 'read') {
-      const read = (): void => {
-        if (!host.mayGoOn()) done();
-        else if (prefetcher.read(() => (step.read(), step)) !== undefined) clock.defer(next);
+      const read = (): object => {
+        if (host.mayGoOn()) step.read();
+        return step;
       };
-      const prefetcher = new Prefetcher(storage, read, true);
-      read();
+      yield* readStored(storage, read, true);
+      yield* waitFor((resume) => clock.defer(resume));
     } else if (step.type === 'write') {
       const mutation = { group, records: step.records, shadows: step.shadows };
-      storage.commit([mutation], () => {
-        if (host.mayGoOn()) host.onWritten(mutation);
-        next();
-      });
-    } else if (storage.lookUp !== undefined) storage.lookUp(group, step.keys, bytesMax, next);
-    else {
-      const found = lookUpSealed((key) => storage.get(group, key), step.keys, bytesMax);
-      clock.defer(() => next(found));
+      yield* waitFor((done) => storage.commit([mutation], done));
+      if (host.mayGoOn()) host.onWritten(mutation);
     }
-  };
-  next();
+  }
+}
+
+function lookUp({ clock, storage, bytesMax }: StepHost, group: GroupId, keys: Uint8Array): Work<Uint8Array> {
+  return waitFor((done) => {
+    if (storage.lookUp !== undefined) return storage.lookUp(group, keys, bytesMax, done);
+    const found = lookUpSealed((key) => storage.get(group, key), keys, bytesMax);
+    clock.defer(() => done(found));
+  });
 }

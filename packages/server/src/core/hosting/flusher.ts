@@ -15,6 +15,8 @@
  * Invariant: the steps of `runBetweenFlushes` never overlap a flush.
  */
 import type { CancelTimer, Clock, GroupId, Histogram, NodeId, Settings } from '@kvorum/common';
+import type { Work } from '../scheduling/job.ts';
+import { Job, sleep, waitFor } from '../scheduling/job.ts';
 import type { Flush, FlushSteps, ShadowChange } from '../storage/record-span.ts';
 import type { AppliedStateStorage, StateMutation } from '../storage/storage-ports.ts';
 import type { StepHost } from './flush-steps.ts';
@@ -84,12 +86,10 @@ export class Flusher {
   #intervalStartMs = 0;
   /** Undefined while there is nothing to write. */
   #cancelInterval: CancelTimer | undefined;
-  /** Whether a transaction is in flight or scheduled. */
-  #isBusy = false;
+  readonly #job: Job;
+  #isWriting = false;
   /** The call of `runBetweenFlushes` that waits for the transaction in flight. */
-  #nextInterlude: (() => void) | undefined;
-  /** Whether the steps of such a call are running. A scheduled transaction waits for them. */
-  #isInInterlude = false;
+  #interlude: Work | undefined;
   #stopped = false;
   #waiting: Waiting[] = [];
 
@@ -111,6 +111,7 @@ export class Flusher {
     this.#nodeBytes = limits.flushBytesPerNode;
     this.#stalledMs = STALL_FACTOR * timings.stalledCommitRoundsMax * timings.heartbeatRoundMs;
     this.#duration = duration;
+    this.#job = new Job(clock, { run: () => this.#writeDue() });
   }
 
   /** The approximate size of the applied changes that are not in the state storage yet. */
@@ -137,7 +138,7 @@ export class Flusher {
     const isOutdated = this.#host.replicas.get(group)?.applied.isStoredOutdated === true;
     if (isOutdated || this.#costOf(group) > this.#worthBytes) this.#add(group);
     this.#count(group);
-    if (this.#allCost > this.#nodeBytes && !this.#isBusy) this.#addLargest();
+    if (this.#allCost > this.#nodeBytes) this.hurry();
   }
 
   #count(group: GroupId): void {
@@ -151,7 +152,7 @@ export class Flusher {
 
   /** Starts a flush unless one is in flight, because writes wait for memory. */
   hurry(): void {
-    if (!this.#isBusy) this.#addLargest();
+    if (!this.#isWriting && this.#due.size === 0) this.#addLargest();
   }
 
   /**
@@ -171,6 +172,7 @@ export class Flusher {
 
   stop(): void {
     this.#stopped = true;
+    this.#job.stop();
   }
 
   /**
@@ -190,23 +192,16 @@ export class Flusher {
    */
   runBetweenFlushes(replica: GroupReplica, steps: FlushSteps, isVoid: () => boolean, done: () => void): void {
     const isValid = (): boolean => this.#isOpen(replica) && !replica.applied.isBeingReplaced && !isVoid();
-    const end = (): void => {
-      this.#isInInterlude = false;
-      this.#writingSinceMs = undefined;
-      if (this.#isBusy) this.#scheduleWrite();
-      if (!this.#stopped) done();
-    };
-    this.#nextInterlude = () => {
-      this.#nextInterlude = undefined;
-      this.#isInInterlude = true;
-      runFlushSteps(
-        this.#stepHost(isValid, () => undefined),
-        replica.group,
-        steps,
-        end,
-      );
-    };
-    if (!this.#isBusy) this.#nextInterlude();
+    this.#interlude = this.#runInterlude(replica.group, steps, isValid, done);
+    this.#job.start();
+  }
+
+  *#runInterlude(group: GroupId, steps: FlushSteps, isValid: () => boolean, done: () => void): Work {
+    this.#interlude = undefined;
+    const host = this.#stepHost(isValid, () => undefined);
+    yield* runFlushSteps(host, group, steps);
+    this.#writingSinceMs = undefined;
+    done();
   }
 
   #unflushed(): GroupId[] {
@@ -262,17 +257,25 @@ export class Flusher {
 
   #add(group: GroupId): void {
     this.#due.add(group);
-    if (this.#isBusy) return;
-    this.#isBusy = true;
-    if (!this.#isInInterlude) this.#scheduleWrite();
+    this.#job.start();
   }
 
-  #scheduleWrite(): void {
-    this.#clock.setTimer(0, () => this.#write());
+  /** Transactions and interludes take turns. */
+  *#writeDue(): Work {
+    while (this.#interlude !== undefined || this.#due.size > 0) {
+      if (this.#interlude !== undefined) yield* this.#interlude;
+      if (this.#due.size === 0) continue;
+      yield* sleep(0);
+      this.#isWriting = true;
+      yield* this.#write();
+      this.#isWriting = false;
+      const told = this.#waiting.filter(({ groups }) => groups.size === 0);
+      this.#waiting = this.#waiting.filter(({ groups }) => groups.size > 0);
+      for (const waiting of told) waiting.done();
+    }
   }
 
-  #write(): void {
-    if (this.#stopped) return;
+  *#write(): Work {
     const started: Started[] = [];
     const served: (() => void)[] = [];
     let bytes = 0;
@@ -293,40 +296,33 @@ export class Flusher {
       for (const { groups } of this.#waiting) if (groups.has(group)) served.push(() => groups.delete(group));
     }
     const startedMs = this.#clock.monotonicMs();
-    this.#prepare(started, 0, () => {
-      const valid = started.filter((each) => this.#isValid(each));
-      const mutations = valid.map(({ replica: { group }, flush }) => ({
-        group,
-        records: flush.records,
-        shadows: flush.shadows?.(),
-      }));
-      const done = (): void => {
-        this.#writingSinceMs = undefined;
-        if (mutations.length > 0) this.#duration.observe((this.#clock.monotonicMs() - startedMs) / 1000);
-        // After `stop`, the callbacks would write more while the storages are being closed.
-        if (this.#stopped) return;
-        this.#writingBytes = 0;
-        // A cut changes more than its records say, so nothing may follow it as if it were a flush.
-        for (const mutation of mutations) if (mutation.shadows?.type !== 'promote') this.#host.onWritten(mutation);
-        for (const callback of served) callback();
-        this.#onFlushed(valid);
-      };
-      if (mutations.length === 0) return done();
+    for (const one of started) {
+      const host = this.#stepHost(
+        () => this.#isValid(one),
+        (mutation) => this.#host.onWritten(mutation),
+      );
+      if (one.flush.steps !== undefined) yield* runFlushSteps(host, one.replica.group, one.flush.steps);
+    }
+    const valid = started.filter((each) => this.#isValid(each));
+    const mutations = valid.map(({ replica: { group }, flush }) => ({
+      group,
+      records: flush.records,
+      shadows: flush.shadows?.(),
+    }));
+    if (mutations.length > 0) {
       this.#writingSinceMs = this.#clock.monotonicMs();
-      this.#storage.commit(mutations, done);
-    });
-  }
-
-  /** Runs the steps of the flushes from this one on. */
-  #prepare(started: readonly Started[], from: number, done: () => void): void {
-    const place = started.findIndex(({ flush }, at) => at >= from && flush.steps !== undefined);
-    const one = started[place];
-    if (one?.flush.steps === undefined) return done();
-    const host = this.#stepHost(
-      () => this.#isValid(one),
-      (mutation) => this.#host.onWritten(mutation),
-    );
-    runFlushSteps(host, one.replica.group, one.flush.steps, () => this.#prepare(started, place + 1, done));
+      yield* waitFor((done) => this.#storage.commit(mutations, done));
+      this.#duration.observe((this.#clock.monotonicMs() - startedMs) / 1000);
+    }
+    this.#writingSinceMs = undefined;
+    this.#writingBytes = 0;
+    // A cut changes more than its records say, so nothing may follow it as if it were a flush.
+    for (const mutation of mutations) if (mutation.shadows?.type !== 'promote') this.#host.onWritten(mutation);
+    for (const callback of served) callback();
+    for (const { replica, flush } of valid) {
+      flush.flushed();
+      replica.input({ type: 'flushed', retainFrom: this.#host.retainFrom(replica.group) });
+    }
   }
 
   /** Each step restarts the time after which the disk counts as stalled. */
@@ -350,20 +346,6 @@ export class Flusher {
   }
 
   #isOpen(replica: GroupReplica): boolean {
-    return !this.#stopped && this.#host.replicas.get(replica.group) === replica;
-  }
-
-  #onFlushed(written: readonly Started[]): void {
-    for (const { replica, flush } of written) {
-      flush.flushed();
-      replica.input({ type: 'flushed', retainFrom: this.#host.retainFrom(replica.group) });
-    }
-    const told = this.#waiting.filter(({ groups }) => groups.size === 0);
-    this.#waiting = this.#waiting.filter(({ groups }) => groups.size > 0);
-    this.#isBusy = false;
-    this.#nextInterlude?.();
-    const [next] = this.#due;
-    if (next !== undefined) this.#add(next);
-    for (const waiting of told) waiting.done();
+    return this.#host.replicas.get(replica.group) === replica;
   }
 }
