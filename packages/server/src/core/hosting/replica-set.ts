@@ -11,12 +11,14 @@
  *
  * heirs.ts says when the children of a split may be opened.
  */
-import type { CancelTimer, Clock, GroupId, GroupLayout, Layout, Logger, NodeId } from '@kvorum/common';
+import type { Clock, GroupId, GroupLayout, Layout, Logger, NodeId } from '@kvorum/common';
 import { hostsOf, METADATA_GROUP } from '@kvorum/common';
 import { needsRaise } from '@kvorum/common/internal';
 import { reconcile } from '../layout/reconcile.ts';
 import { isRecoveredSince } from '../layout/recover.ts';
 import { removalOf } from '../layout/roster.ts';
+import type { Work } from '../scheduling/job.ts';
+import { Job, sleep, waitFor, waitForAll } from '../scheduling/job.ts';
 import { storedApplied } from '../state/group-state.ts';
 import type { Disposal } from '../storage/disposal.ts';
 import type { AppliedStateStorage, ReplicatedLogStorage } from '../storage/storage-ports.ts';
@@ -57,18 +59,18 @@ export class ReplicaSet {
   readonly #closed = new Set<GroupId>();
   #layout: Layout;
   #isDurable = true;
-  /** Whether writes are being drained or data is being deleted. */
-  #isBusy = false;
+  /** Deletes and opens replicas. `wipe` replaces it. */
+  #job: Job;
   #isPurged = false;
   #mayOpenMetadata = false;
   #stopped = false;
-  #cancelRetry: CancelTimer | undefined;
 
   /** The layout must be on disk. */
   constructor(ports: SetPorts, host: ReplicaSetHost, layout: Layout) {
     this.#ports = ports;
     this.#host = host;
     this.#layout = layout;
+    this.#job = new Job(ports.clock, { run: () => this.#reconcile() });
     this.heirs = new Heirs(ports.stateStorage, {
       self: host.self,
       layout: () => this.#layout,
@@ -135,7 +137,7 @@ export class ReplicaSet {
 
   stop(): void {
     this.#stopped = true;
-    this.#cancelRetry?.();
+    this.#job.stop();
   }
 
   closeAll(): void {
@@ -144,42 +146,42 @@ export class ReplicaSet {
 
   /** Deletes all data of all groups. To be called after `closeAll`; nothing is opened afterwards. */
   wipe(done: () => void): void {
-    this.#stopped = false;
-    this.#isBusy = true;
-    this.#drain(() => {
-      if (this.#stopped) return;
-      if (this.#predatesRecovery() && this.#ports.disposal?.setAside() === false) this.#retry(() => this.wipe(done));
-      else this.#delete([...this.#closed], done);
-    });
+    this.stop();
+    this.#job = new Job(this.#ports.clock, { run: () => this.#wipe(), onEnd: done });
+    this.#job.start();
   }
 
-  /** Deletes what is obsolete, then opens what is missing. */
+  *#wipe(): Work {
+    yield* this.#drain();
+    while (this.#predatesRecovery() && this.#ports.disposal?.setAside() === false) {
+      yield* sleep(SET_ASIDE_RETRY_MS);
+      yield* this.#drain();
+    }
+    yield* this.#delete([...this.#closed]);
+  }
+
   #settle(): void {
-    if (this.#isBusy || this.#stopped || !this.#isDurable || this.isWaiting) return;
-    if (this.#missing().length === 0 && this.#obsolete().length === 0) return this.#purgeIfRemoved();
-    this.#isBusy = true;
-    const layout = this.#layout;
-    const isCurrent = (): boolean => !this.#stopped && this.#layout === layout;
-    const end = (): void => {
-      this.#isBusy = false;
-      if (!isCurrent()) return this.#settle();
-      // A cut may have written a child beside its tombstone meanwhile.
-      if (this.#missing().some(({ id }) => this.#isHalfDeleted(id))) return this.#settle();
-      for (const group of this.#missing()) this.#open(group);
-      if (this.#obsolete().length > 0) this.#settle();
-      else this.#purgeIfRemoved();
-    };
-    this.#drain(() => {
-      if (!isCurrent()) return end();
-      if (this.#secureLeftovers()) return this.#delete(this.#obsolete(), end);
-      this.#isBusy = false;
-      this.#retry(() => this.#settle());
-    });
+    if (this.#stopped) return;
+    if (this.#job.isRunning) this.#job.wake();
+    else this.#job.start();
   }
 
-  #retry(attempt: () => void): void {
-    this.#cancelRetry?.();
-    this.#cancelRetry = this.#ports.clock.setTimer(SET_ASIDE_RETRY_MS, attempt);
+  /** Deletes what is obsolete, then opens what is missing. It starts over if the layout changes meanwhile. */
+  *#reconcile(): Work {
+    while (this.#isDurable && !this.isWaiting) {
+      if (this.#missing().length === 0 && this.#obsolete().length === 0) return this.#purgeIfRemoved();
+      const layout = this.#layout;
+      yield* this.#drain();
+      if (this.#layout !== layout) continue;
+      if (!this.#secureLeftovers()) {
+        yield* sleep(SET_ASIDE_RETRY_MS);
+        continue;
+      }
+      yield* this.#delete(this.#obsolete());
+      // A cut may have written a child beside its tombstone meanwhile.
+      if (this.#layout !== layout || this.#missing().some(({ id }) => this.#isHalfDeleted(id))) continue;
+      for (const group of this.#missing()) this.#open(group);
+    }
   }
 
   /** A node that has been added again is not removed, although its id is: `wipe` deals with its data. */
@@ -212,15 +214,11 @@ export class ReplicaSet {
   }
 
   /** An empty commit completes after all earlier ones, including flushes and snapshot installations. */
-  #drain(done: () => void): void {
-    this.#host.whenCommitted(() => {
-      if (this.#stopped) return;
-      this.#ports.stateStorage.commit([], () => {
-        // A replica that was closed during its cut has not reported its children.
-        if (!this.#stopped && this.#layout.formerCounts !== undefined) this.#findLeftovers();
-        done();
-      });
-    });
+  *#drain(): Work {
+    yield* waitFor((done) => this.#host.whenCommitted(done));
+    yield* waitFor((done) => this.#ports.stateStorage.commit([], done));
+    // A replica that was closed during its cut has not reported its children.
+    if (this.#layout.formerCounts !== undefined) this.#findLeftovers();
   }
 
   #missing(): readonly GroupLayout[] {
@@ -244,23 +242,16 @@ export class ReplicaSet {
     });
   }
 
-  #delete(groups: readonly GroupId[], done: () => void): void {
-    if (this.#stopped) return;
-    if (groups.length === 0) return done();
+  *#delete(groups: readonly GroupId[]): Work {
+    if (groups.length === 0) return;
     const { logStorage, stateStorage, logger } = this.#ports;
-    let left = groups.length;
-    const onDeleted = (group: GroupId): void => {
-      if (this.#stopped) return;
+    yield* waitFor((done) => logStorage.commit(groups.map(tombstoneWrite), done));
+    // Installing an empty state drops the stored one as a whole.
+    yield* waitForAll(groups, (group, done) => stateStorage.install(group).finish(done));
+    for (const group of groups) {
       this.#closed.delete(group);
       logger.info(`deleted the replica of group ${group}`, { event: 'group.deleted', group });
-      left -= 1;
-      if (left === 0) done();
-    };
-    logStorage.commit(groups.map(tombstoneWrite), () => {
-      if (this.#stopped) return;
-      // Installing an empty state drops the stored one as a whole.
-      for (const group of groups) stateStorage.install(group).finish(() => onDeleted(group));
-    });
+    }
   }
 
   #hasData(group: GroupId): boolean {
