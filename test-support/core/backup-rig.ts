@@ -141,7 +141,7 @@ export class BackupRig {
     const random = countingRandom();
     const draw = vi.spyOn(SystemRandom.prototype, 'nextUint32').mockImplementation(() => random.nextUint32());
     onTestFinished(() => {
-      clock.settle();
+      this.cluster.run(0);
       draw.mockRestore();
       Object.assign(prototype, { monotonicMs, setTimer, defer });
     });

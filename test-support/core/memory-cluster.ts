@@ -1,6 +1,7 @@
 /**
- * Whole nodes on in-memory ports and one manual clock. Servers are named by their ports, and a server keeps its disk
- * when it is killed.
+ * The simulator's `World` without chance, for tests that script each event: a frame between nodes takes one step of
+ * 10 ms, and turns and commits take no time. The disks are the fakes of @kvorum/testing, which a test can read and
+ * hold back. Servers are named by their ports, and a server keeps its disk when it is killed.
  */
 import type {
   Address,
@@ -11,7 +12,6 @@ import type {
   Credential,
   Layout,
   NodeId,
-  PeerTransport,
   ReplyBody,
   RequestBody,
 } from '@kvorum/common';
@@ -20,18 +20,17 @@ import {
   countingRandom,
   FakeConnection,
   ListLogger,
-  ManualClock,
   MemoryLogStorage,
-  MemoryNetwork,
   MemoryNodeRecords,
   MemoryStateStorage,
-  murmurDigest,
 } from '@kvorum/testing';
-import type { NodeOptions } from '../../packages/server/src/core/index.ts';
+import type { NodeOptions, NodePorts } from '../../packages/server/src/core/index.ts';
 import { Node } from '../../packages/server/src/core/index.ts';
 import type { RebuildStorage } from '../../packages/server/src/core/storage/rebuild-storage.ts';
 import type { Scrub } from '../../packages/server/src/core/storage/scrub.ts';
 import { tombstoneWrite } from '../../packages/server/src/core/storage/tombstone.ts';
+import { SimulatedProcess } from '../../simulations/src/world/process.ts';
+import { World } from '../../simulations/src/world/world.ts';
 
 export const at = (port: number): Address => ({ host: 'h', port });
 
@@ -39,8 +38,11 @@ export const NODE_CERTIFICATE: Credential = { type: 'node', mayClaim: (host) => 
 
 export const DEAD_AFTER_MS = 10_000;
 const PARTITIONS = 3;
+const SERVERS_MAX = 8;
 const STEP_MS = 10;
 const WAIT_MS_MAX = 60_000;
+
+const processAt = (port: number): number => port - 1;
 
 export class Server {
   readonly logStorage = new MemoryLogStorage();
@@ -50,6 +52,10 @@ export class Server {
   readonly metrics = new MetricsRegistry();
   /** Undefined while the server is down. */
   running: Node | undefined;
+  /** The clock of the node that was started last. */
+  clock: Clock | undefined;
+  /** The options of its last start, beyond the defaults. */
+  options: Partial<NodeOptions> = {};
   /** Whether it was last started with certificates. Two such servers use TLS. */
   hasTls = false;
   /** The calls of its disposal port. */
@@ -61,10 +67,6 @@ export class Server {
   memory: { isFull: boolean; leaseBytesMax: number } | undefined;
   /** Whether dials get no answer at all while the server is down. */
   isBlackHole = false;
-  /** How far its wall clock is ahead of the cluster's. */
-  wallAheadMs = 0;
-  /** The time for which its machine was suspended. Only its wall clock has counted that. */
-  suspendedMs = 0;
 
   /** Each group reports 100 bytes of live data, which fit only if a test says so. */
   readonly rebuildStorage = {
@@ -103,17 +105,32 @@ export class Server {
 }
 
 export class MemoryCluster {
-  readonly clock = new ManualClock();
-  readonly #network = new MemoryNetwork();
-  readonly #servers = new Map<number, Server>();
-  readonly #defaults: Partial<NodeOptions>;
-  readonly #transports = new Map<number, PeerTransport>();
-  #starts = 0;
+  /** The true time, and the clock of the test's clients. */
+  readonly clock: Clock;
+  /** How long a turn of a node takes. */
+  turnMs = 0;
   /** Replaces each frame between two nodes. */
   tamper: ((from: NodeId, to: NodeId, frame: Uint8Array) => Uint8Array) | undefined;
+  readonly #world = new World({
+    seed: 1,
+    nodes: SERVERS_MAX,
+    partitions: PARTITIONS,
+    replication: 3,
+    keepsOrder: true,
+    turnUs: () => this.turnMs * 1000,
+    createNode: (ports, _options, process) => this.#createNode(process + 1, ports),
+  });
+  readonly #servers = new Map<number, Server>();
+  readonly #defaults: Partial<NodeOptions>;
+  #starts = 0;
 
   constructor(defaults: Partial<NodeOptions> = {}) {
     this.#defaults = defaults;
+    const { schedule, processes } = this.#world;
+    this.clock = new SimulatedProcess(schedule).fence().clock(undefined, () => 0);
+    this.setDelay(STEP_MS);
+    for (const process of processes) this.#world.move(process, at(process + 1));
+    this.#world.watch({ onDown: (process) => this.#onDown(this.server(process + 1)) });
   }
 
   /** Forms a cluster of the servers 1 to `size`, whose ids are their ports. */
@@ -143,62 +160,10 @@ export class MemoryCluster {
 
   start(port: number, options: Partial<NodeOptions> = {}): Server {
     const server = this.server(port);
-    const { logStorage, stateStorage, nodeRecords, logger, metrics } = server;
-    const whileUp = (callback: () => void) => (): void => {
-      if (server.running === node) callback();
-    };
-    const clock: Clock = {
-      monotonicMs: () => this.clock.monotonicMs(),
-      wallMs: () => this.clock.wallMs() + server.wallAheadMs + server.suspendedMs,
-      suspendedMs: () => server.suspendedMs,
-      setTimer: (delayMs, callback) => this.clock.setTimer(delayMs, whileUp(callback)),
-      defer: (callback) => this.clock.defer(whileUp(callback)),
-    };
-    for (const commits of server.commits) commits.later = (finish) => clock.defer(finish);
-    this.#starts += 1;
-    server.hasTls = { ...this.#defaults, ...options }.security !== undefined;
-    const isSecure = (peer: number): boolean =>
-      server.hasTls && [...this.#servers.values()].some(({ running, hasTls }) => running?.id === peer && hasTls);
-    const transport = this.#network.transport();
-    this.#transports.set(port, transport);
-    const send: typeof transport.send = (to, frame) => transport.send(to, this.tamper?.(node.id, to, frame) ?? frame);
-    const node: Node = new Node(
-      {
-        logStorage,
-        stateStorage,
-        nodeRecords,
-        logger,
-        metrics,
-        clock,
-        random: countingRandom(1000 * this.#starts),
-        digest: murmurDigest,
-        disposal: {
-          setAside: () => server.canSetAside && server.disposed.push('set aside') > 0,
-          purge: () => void server.disposed.push('purge'),
-        },
-        memory: server.memory,
-        rebuildStorage: server.rebuildStorage,
-        scrub: server.scrub,
-        transport: { ...transport, send, isSecure },
-        dialer: { dial: (address, handlers) => this.#dial(server, clock, address, handlers) },
-      },
-      {
-        address: at(port),
-        join: port === 1 ? undefined : at(1),
-        clusterSize: 3,
-        replication: 3,
-        partitions: PARTITIONS,
-        settings: settingsWith({ timings: { deadAfterMs: DEAD_AFTER_MS } }),
-        onRejected: (reason) => {
-          throw new Error(`server ${port} was rejected: ${reason}`);
-        },
-        ...this.#defaults,
-        ...options,
-      },
-    );
-    server.running = node;
-    node.start();
-    this.clock.settle();
+    server.options = { ...this.#defaults, ...options };
+    server.hasTls = server.options.security !== undefined;
+    this.#world.start(processAt(port));
+    this.run(0);
     return server;
   }
 
@@ -209,11 +174,28 @@ export class MemoryCluster {
   }
 
   kill(...ports: readonly number[]): void {
-    for (const server of ports.map((port) => this.server(port))) {
-      this.#network.remove(server.node.id);
-      server.running = undefined;
-      for (const commits of server.commits) commits.lose();
-    }
+    for (const port of ports) this.#world.kill(processAt(port));
+  }
+
+  /** Pauses all servers for this long, as SIGSTOP does. */
+  pause(ms: number): void {
+    for (const process of this.#world.up) this.#world.pause(process);
+    this.#resumeAfter(ms);
+  }
+
+  /** Suspends all machines for this long. Only their wall clocks count that time. */
+  suspend(ms: number): void {
+    for (const process of this.#world.up) this.#world.suspend(process);
+    this.#resumeAfter(ms);
+  }
+
+  moveWallClock(port: number, byMs: number): void {
+    this.#world.moveWallClock(processAt(port), byMs);
+  }
+
+  /** Sets the time that a frame between two nodes takes. */
+  setDelay(ms: number): void {
+    this.#world.network.faults.delayUs = [ms * 1000, ms * 1000];
   }
 
   /** Cuts or restores the peer links of a member. */
@@ -222,13 +204,19 @@ export class MemoryCluster {
   }
 
   cut(node: number, peer: number, isCut = true): void {
-    this.#network.link(node, peer).silent = isCut;
-    this.#network.link(peer, node).silent = isCut;
+    const { network } = this.#world;
+    const [one, other] = [node, peer].map((id) => this.#world.processOf(id) ?? processAt(id));
+    if (isCut) {
+      network.cut(one, other);
+    } else {
+      network.repair(one, other);
+      network.repair(other, one);
+    }
   }
 
   /** Sends a frame from the server at `port`, past `tamper`. */
   inject(port: number, to: NodeId, frame: Uint8Array): void {
-    this.#transports.get(port)?.send(to, frame);
+    this.#world.sendAs(processAt(port), to, frame);
   }
 
   /** Gives a killed server an empty disk. */
@@ -236,18 +224,14 @@ export class MemoryCluster {
     this.#servers.delete(port);
   }
 
+  /** With 0, it only ends the turns that are under way. */
   run(ms: number): void {
-    for (let passedMs = 0; passedMs < ms; passedMs += STEP_MS) {
-      this.#network.deliver();
-      this.clock.advance(STEP_MS);
-    }
+    this.#world.runFor(ms);
   }
 
   until(isDone: () => boolean): void {
-    for (let passedMs = 0; !isDone(); passedMs += STEP_MS) {
-      if (passedMs > WAIT_MS_MAX) throw new Error(`never true: ${isDone.toString()}\n${JSON.stringify(this.layout)}`);
-      this.run(STEP_MS);
-    }
+    if (this.#world.runUntil(isDone, WAIT_MS_MAX, STEP_MS)) return;
+    throw new Error(`never true: ${isDone.toString()}\n${JSON.stringify(this.layout)}`);
   }
 
   /**
@@ -295,6 +279,64 @@ export class MemoryCluster {
       });
       return isKnown && goal === undefined && groups.every(({ move }) => move === undefined);
     });
+  }
+
+  #resumeAfter(ms: number): void {
+    this.run(ms);
+    for (const process of this.#world.up) this.#world.resume(process);
+    this.run(0);
+  }
+
+  #createNode(port: number, { clock, digest, transport }: NodePorts): Node {
+    const server = this.server(port);
+    const { logStorage, stateStorage, nodeRecords, logger, metrics, memory, rebuildStorage, scrub } = server;
+    for (const commits of server.commits) commits.later = (finish) => clock.defer(finish);
+    this.#starts += 1;
+    server.clock = clock;
+    server.running = new Node(
+      {
+        clock,
+        digest,
+        random: countingRandom(1000 * this.#starts),
+        logStorage,
+        stateStorage,
+        nodeRecords,
+        logger,
+        metrics,
+        memory,
+        rebuildStorage,
+        scrub,
+        disposal: {
+          setAside: () => server.canSetAside && server.disposed.push('set aside') > 0,
+          purge: () => void server.disposed.push('purge'),
+        },
+        transport: {
+          setPeers: (...peers) => transport.setPeers(...peers),
+          send: (to, frame) => transport.send(to, this.tamper?.(server.node.id, to, frame) ?? frame),
+          isSecure: (peer) =>
+            server.hasTls && [...this.#servers.values()].some(({ running, hasTls }) => running?.id === peer && hasTls),
+        },
+        dialer: { dial: (address, handlers) => this.#dial(server, clock, address, handlers) },
+      },
+      {
+        address: at(port),
+        join: port === 1 ? undefined : at(1),
+        clusterSize: 3,
+        replication: 3,
+        partitions: PARTITIONS,
+        settings: settingsWith({ timings: { deadAfterMs: DEAD_AFTER_MS } }),
+        onRejected: (reason) => {
+          throw new Error(`server ${port} was rejected: ${reason}`);
+        },
+        ...server.options,
+      },
+    );
+    return server.running;
+  }
+
+  #onDown(server: Server): void {
+    server.running = undefined;
+    for (const commits of server.commits) commits.lose();
   }
 
   #dial(from: Server, clock: Clock, { port }: Address, handlers: ConnectionHandlers): Connection {

@@ -76,7 +76,7 @@ export class Caller {
     const frame = encodeRequests([{ id, body, ...(credit !== undefined && { credit }) }]);
     this.#cluster.server(this.#port).node.onClientFrame(this.#link, frame);
     return () => {
-      this.#cluster.clock.settle();
+      this.#cluster.run(0);
       this.#cluster.until(() => this.#hasReply(id));
       return this.#replies.get(id) as ReplyBody;
     };

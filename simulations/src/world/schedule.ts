@@ -24,14 +24,15 @@ export class ScheduledEvent {
 }
 
 export class Schedule {
-  #seed: number;
+  #seed: number | undefined;
   readonly #heap = new TinyQueue<ScheduledEvent>([], (a, b) => a.at - b.at || a.tie - b.tie || a.sequence - b.sequence);
   #now = 0;
   #sequence = 0;
   /** The callbacks given to `first`, ordered by time. */
   #firsts: { readonly atUs: number; readonly run: () => void }[] = [];
 
-  constructor(seed: number) {
+  /** Without a seed, simultaneous events run in the order in which they were scheduled. */
+  constructor(seed: number | undefined) {
     this.#seed = seed;
   }
 
@@ -43,7 +44,8 @@ export class Schedule {
   after(delayUs: number, run: () => void): ScheduledEvent {
     this.#sequence += 1;
     const at = this.#now + Math.max(0, Math.round(delayUs));
-    const event = new ScheduledEvent(at, mix(this.#seed ^ this.#sequence), this.#sequence, run);
+    const tie = this.#seed === undefined ? 0 : mix(this.#seed ^ this.#sequence);
+    const event = new ScheduledEvent(at, tie, this.#sequence, run);
     this.#heap.push(event);
     return event;
   }

@@ -6,7 +6,7 @@
  */
 import type { Address, Clock, Dialer, Logger, NodeId, NodeIdentity, PeerTransport, Settings } from '@kvorum/common';
 import { defaultSettings, formatAddress, mapKeyToBytes, MetricsRegistry, murmur3, nodeName } from '@kvorum/common';
-import type { ClientLink, NodeOptions, ProtocolTable } from '@kvorum/server/core';
+import type { ClientLink, NodeOptions, NodePorts, ProtocolTable } from '@kvorum/server/core';
 import { CorruptRecord, Node, protocols } from '@kvorum/server/core';
 import type { SimulatedClient } from './clients.ts';
 import { SimulatedClients } from './clients.ts';
@@ -60,6 +60,10 @@ export interface WorldOptions {
   readonly protocols?: ProtocolTable;
   /** The hash of the token `admin`. Nodes then serve it as well as anonymous clients. Default: no security. */
   readonly adminHash?: string | undefined;
+  /** Whether simultaneous events run in the order in which they were scheduled. By default the seed shuffles them. */
+  readonly keepsOrder?: boolean;
+  /** Creates each node, for a test that replaces some of the ports and options that the world has chosen. */
+  readonly createNode?: (ports: NodePorts, options: NodeOptions, process: ProcessId) => Node;
 }
 
 /**
@@ -155,7 +159,7 @@ export class World {
     this.options = options;
     this.#partitions = options.partitions;
     this.#settings = options.settings ?? defaultSettings;
-    this.schedule = new Schedule(seed);
+    this.schedule = new Schedule(options.keepsOrder === true ? undefined : seed);
     this.random = new RandomSource(seed);
     this.network = new Network(this.schedule, this.random.stream('network'), this.trace);
     this.#nodeRandom = this.random.stream('nodes');
@@ -532,7 +536,7 @@ export class World {
   #createNode(machine: Machine, fence: Fence): Node {
     const { process } = machine;
     const zone = this.zoneOf(process);
-    const { adminHash } = this.options;
+    const { adminHash, createNode = (ports, options) => new Node(ports, options) } = this.options;
     machine.metrics = new MetricsRegistry();
     const onPoint = (what: string): void => this.onPoint?.(process, what);
     const disk = {
@@ -541,7 +545,7 @@ export class World {
       onFailure: (reason: string) => this.#fail(machine, `a write failed: ${reason}`),
       onPoint,
     };
-    return new Node(
+    return createNode(
       {
         clock: fence.clock(
           () => this.#onTurn(process),
@@ -579,6 +583,7 @@ export class World {
           this.#fail(machine, `rejected: ${reason}`);
         },
       },
+      process,
     );
   }
 

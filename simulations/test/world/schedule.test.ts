@@ -22,7 +22,7 @@ describe('the schedule', () => {
   });
 
   it('shuffles events of the same time by the seed, and the same way for the same seed', () => {
-    const order = (seed: number): string => {
+    const order = (seed: number | undefined): string => {
       const schedule = new Schedule(seed);
       const ran: number[] = [];
       for (let i = 0; i < 10; i += 1) schedule.after(5, () => ran.push(i));
@@ -31,6 +31,7 @@ describe('the schedule', () => {
     };
     expect(order(1)).toBe(order(1));
     expect(new Set([1, 2, 3, 4, 5].map(order)).size).toBeGreaterThan(3);
+    expect(order(undefined)).toBe('0,1,2,3,4,5,6,7,8,9');
   });
 
   it('does not run what was cancelled, and never goes back in time', () => {

@@ -78,7 +78,7 @@ class Rig {
   restart(downMs: number | readonly number[], started = this.#ports): void {
     this.cluster.kill(...this.#ports.filter((port) => this.cluster.server(port).running !== undefined));
     for (const port of this.#ports)
-      this.cluster.server(port).wallAheadMs += typeof downMs === 'number' ? downMs : (downMs[port - 1] ?? 0);
+      this.cluster.moveWallClock(port, typeof downMs === 'number' ? downMs : (downMs[port - 1] ?? 0));
     for (const port of started) this.cluster.start(port);
   }
 }
@@ -96,15 +96,15 @@ describe.each([1, 3])('with %i nodes', (size) => {
 
   it('a suspension counts, and a jump of a running clock does not', () => {
     const rig = new Rig(size);
-    for (const port of ALL) rig.cluster.server(port).wallAheadMs += DAY_MS;
+    for (const port of ALL) rig.cluster.moveWallClock(port, DAY_MS);
     expect(rig.hoursLeft('hour')).toBe(1);
-    for (const port of ALL) rig.cluster.server(port).suspendedMs += 2 * HOUR_MS;
+    rig.cluster.suspend(2 * HOUR_MS);
     expect([rig.hoursLeft('hour'), rig.countedHours]).toEqual([undefined, 2]);
   });
 
   it.each([20, -20])('a running clock that is set by %i days does not falsify the next downtime', (days) => {
     const rig = new Rig(size);
-    for (const port of ALL) rig.cluster.server(port).wallAheadMs += days * DAY_MS;
+    for (const port of ALL) rig.cluster.moveWallClock(port, days * DAY_MS);
     rig.cluster.run(1000);
     rig.restart(2 * HOUR_MS);
     expect(rig.countedHours).toBe(2);

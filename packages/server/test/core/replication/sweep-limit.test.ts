@@ -24,8 +24,7 @@ it('does not let the time of slow steps earn the next entry more of them', () =>
 
   const stepsOfEntries: number[] = [];
   let sweptMs = 0;
-  const monotonicMs = cluster.clock.monotonicMs.bind(cluster.clock);
-  vi.spyOn(cluster.clock, 'monotonicMs').mockImplementation(() => monotonicMs() + sweptMs);
+  vi.spyOn(cluster.server(1).clock, 'monotonicMs').mockImplementation(() => cluster.clock.monotonicMs() + sweptMs);
   const { advance } = SweepPace.prototype;
   const spy = vi.spyOn(SweepPace.prototype, 'advance').mockImplementation(function (lastLogMs, context, sweep) {
     advance.call(this, lastLogMs, context, (steps) => {

@@ -195,7 +195,7 @@ it('a pause of all nodes extends a lease by that pause, although they skipped th
     const startMs = rig.nowMs;
     rig.run(grant(lease, 10_000));
     rig.cluster.run(2000 + 300 * lease);
-    rig.cluster.clock.standStill(3000);
+    rig.cluster.pause(3000);
     expectBetween(rig.whenExpired('lease', lease) - startMs, 13_000, 13_000 + LATE_MS);
   }
 });

@@ -40,7 +40,7 @@ function restartedNode() {
   write('earlier');
   restart(() => {
     dropStamp();
-    server.wallAheadMs += 2 * HOUR_MS;
+    cluster.moveWallClock(1, 2 * HOUR_MS);
   });
   return { write, hoursLeft, restart };
 }

@@ -10,8 +10,7 @@ function rigOf(size: number, limits = {}) {
     settings: settingsWith({ limits: { readBytesPerTurnMax: 1, ...limits } }),
   });
   cluster.run(2000);
-  // Each turn takes time.
-  cluster.clock.defer = (turn) => void cluster.clock.setTimer(5, turn);
+  cluster.turnMs = 5;
   const replies: string[] = [];
   const logged = new Set<string>();
   const scan = (token: string, count: number, { port = 1, group = 1 } = {}): void => {
@@ -45,7 +44,7 @@ it('gives a token no more time for reading more groups', () => {
 it('admits a modest token to a group that is full of parked reads', () => {
   const { cluster, replies, scan } = rigOf(1, { sharesPerGroupMax: 1, pendingReadsPerGroupMax: 20 });
   scan('greedy', 20);
-  cluster.clock.defer(() => {
+  cluster.server(1).clock.defer(() => {
     scan('greedy', 20);
     scan('modest', 1);
   });

@@ -80,14 +80,16 @@ it.each([
         0,
       );
     const perTurn: number[] = [];
-    const defer = cluster.clock.defer.bind(cluster.clock);
-    vi.spyOn(cluster.clock, 'defer').mockImplementation((turn) =>
-      defer(() => {
-        const before = expired();
-        turn();
-        perTurn.push(expired() - before);
-      }),
-    );
+    for (const { clock } of [1, 2, 3].map((port) => cluster.server(port))) {
+      const { defer } = clock;
+      vi.spyOn(clock, 'defer').mockImplementation((turn) =>
+        defer(() => {
+          const before = expired();
+          turn();
+          perTurn.push(expired() - before);
+        }),
+      );
+    }
     // At first, a node expires 10 keys in 64 ms.
     for (let ms = 0; ms < 2000 + ((partitions * keysPerGroup) / limit) * 64; ms += 100) {
       if (!isIdle) cluster.send(1, toGroup({ type: 'open-session', group: 1 }));

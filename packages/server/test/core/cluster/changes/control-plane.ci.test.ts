@@ -57,6 +57,8 @@ describe('a change request', () => {
   it('reaches a spare before its next join request is due, if a member dials it', () => {
     const cluster = MemoryCluster.form(3);
     const { node } = cluster.startSpare(4);
+    // The test plays the members' dials itself.
+    cluster.isolate(4);
     cluster.request(1, add(4));
     cluster.run(defaultTimings.checkInRetryMs);
     node.onStranger(at(9), 'another cluster');
@@ -320,10 +322,11 @@ it('a node that knows none of the present members learns the layout from one tha
   cluster.change(others[0] ?? 0, add(4));
   cluster.change(4, drain(...others));
   cluster.kill(...others);
+  cluster.cut(idle, 4);
   const { node } = cluster.start(idle);
   cluster.run(5000);
   expect(node.layout?.epoch).toBeLessThan(cluster.layout.epoch);
-  node.onStranger(at(4), node.clusterId);
+  cluster.cut(idle, 4, false);
   cluster.until(() => node.layout?.epoch === cluster.layout.epoch);
   expect(node.state).toBe('member');
 });

@@ -190,6 +190,8 @@ describe('a recovery', () => {
     rig.send(PARTICIPANT, { type: 'lease-grant', key: NO_KEY, lease, ttlMs: 60_000, remainingMs: 60_000 })();
     rig.begin(rig.put(PARTICIPANT, { type: 'lease', lease }));
     rig.untilDecided();
+    // The participant's leader sends its next frame, which tells the followers that the intent is decided.
+    rig.cluster.run(10);
     rig.loseQuorum(PARTICIPANT);
     rig.cluster.run(1000);
     expect(rig.replicas(PARTICIPANT)).toMatchObject([{ intents: 1 }]);

@@ -26,7 +26,7 @@ it('a full node waits until the data fits, then rebuilds as a learner and votes 
   expect(erased()).toEqual([]);
   expect(server.log.match(/the replicas of this node need about/g)).toHaveLength(1);
   server.rebuildStorage.capacityBytes = AMPLE_BYTES;
-  cluster.until(() => server.log.includes('recovery complete'));
+  cluster.until(() => server.log.includes('voting resumed in all groups'));
   cluster.kill(1);
   cluster.run(SEVERAL_REQUESTS_MS);
   expect([server.disposed, server.node.healthy]).toEqual([['erase'], true]);

@@ -264,6 +264,9 @@ describe('the barrier', () => {
 
   it('pauses longer after a pause that was too short, but never beyond its limit', () => {
     const rig = filled();
+    // On a network this fast, the first pause is the shortest one.
+    rig.cluster.setDelay(5);
+    rig.cluster.run(3000);
     /** Returns how long a write waited behind a barrier that never got its `confirm`. */
     const stall = (): number => {
       rig.hold = (message) => isStep(message, 'confirm');

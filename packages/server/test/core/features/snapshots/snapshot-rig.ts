@@ -110,7 +110,7 @@ export class SnapshotRig {
   start<Result>(action: Action<Result>, timeoutMs = TIMEOUT_MS): Pending<Result> {
     let outcome: { value: Result | KvorumError } | undefined;
     action(timeoutMs, (value) => (outcome = { value }));
-    this.cluster.clock.settle();
+    this.cluster.run(0);
     return {
       get isDone() {
         return outcome !== undefined;

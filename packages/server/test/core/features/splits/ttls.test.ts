@@ -14,7 +14,6 @@ const LATE_MS_MAX = 200;
 class TimedCluster extends SplittingCluster {
   readonly #fromMs: number;
   readonly #writtenMs = new Map<string, number>();
-  #downMs = 0;
 
   constructor(shape?: Shape) {
     super(shape);
@@ -23,12 +22,6 @@ class TimedCluster extends SplittingCluster {
       this.write(putWith(key, ttl(TTL_MS)));
       this.#writtenMs.set(key, this.nodes.clock.monotonicMs());
     }
-  }
-
-  /** Time that only the wall clocks of the stopped nodes count. The running nodes are suspended. */
-  pass(durationMs: number): void {
-    this.#downMs += durationMs;
-    for (const node of [1, 2, 3]) this.nodes.server(node).suspendedMs += durationMs;
   }
 
   /** Kills the follower as soon as the leader of group 1 has applied the cut. Only that leader has children then. */
@@ -53,7 +46,7 @@ class TimedCluster extends SplittingCluster {
         reply = this.send(read)();
         return reply.type === 'ttl';
       });
-      const countedMs = TTL_MS - reply.found.expiresInMs - this.#downMs;
+      const countedMs = TTL_MS - reply.found.expiresInMs;
       expect(countedMs, key).toBeLessThanOrEqual(this.nodes.clock.monotonicMs() - this.#fromMs);
       expect(countedMs, key).toBeGreaterThanOrEqual(askedMs - this.#writtenMs.get(key) - LATE_MS_MAX);
     }
@@ -78,7 +71,7 @@ it.each([
   ['fetches the children as replica snapshots', true],
 ])('a member that %s counts the time since the cut', (_what, hasShortLogs) => {
   const { cluster, late } = interruptedSplit({ hasShortLogs });
-  cluster.pass(HOUR_MS);
+  cluster.nodes.suspend(HOUR_MS);
   cluster.nodes.start(late);
   cluster.expectTrueTtls();
   expect(cluster.nodes.server(late).log.includes('requests a snapshot')).toBe(hasShortLogs);
@@ -86,7 +79,7 @@ it.each([
 
 it('a late member whose clock is ahead shortens no TTL', () => {
   const { cluster, late } = interruptedSplit();
-  cluster.nodes.server(late).wallAheadMs += HOUR_MS;
+  cluster.nodes.moveWallClock(late, HOUR_MS);
   cluster.nodes.start(late);
   cluster.expectTrueTtls();
 });
@@ -98,7 +91,7 @@ it.each([false, true])('a member that has missed two splits counts the time (sho
   cluster.split(4);
   if (hasShortLogs) cluster.outrunLogs();
   cluster.nodes.kill(1, 2);
-  cluster.pass(HOUR_MS);
+  cluster.nodes.suspend(HOUR_MS);
   for (const node of [1, 3]) cluster.nodes.start(node);
   cluster.expectTrueTtls();
 });
@@ -116,7 +109,7 @@ it.each([
     if (commits.waiting.length > 0 && !isTime(cluster.replica(1, 1))) commits.finish();
   }
   cluster.nodes.kill(1);
-  cluster.pass(HOUR_MS);
+  cluster.nodes.suspend(HOUR_MS);
   cluster.nodes.start(1);
   cluster.expectTrueTtls();
 });

@@ -33,7 +33,7 @@ it('shares their sync with the next transaction, and sends them after 10 ms with
   const { cluster, transact, intents } = start();
   expect([transact(), transact(), transact()]).toEqual([2, 2, 2]);
   expect(intents()).toEqual([1, 1]);
-  cluster.clock.advance(10);
+  cluster.run(10);
   expect(intents()).toEqual([0, 0]);
 });
 
