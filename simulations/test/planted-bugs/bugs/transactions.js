@@ -6,7 +6,7 @@ function mutant(name, wrong, at, find, replace, more) {
   return { area: 'transactions', scenario: 'chaos-transactions', breaks: 'safety', name, wrong, edits, ...fields };
 }
 
-const commands = { module: 'commands/two-phase-commands' };
+const commands = { module: 'commands/transaction-commands' };
 const atLateMembers = { scenario: 'transactions-unheard', seconds: 4 };
 const inParts = { scenario: 'large-transactions' };
 

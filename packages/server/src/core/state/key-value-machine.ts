@@ -1,11 +1,6 @@
 /**
- * The state machine of a group with a log: a list of tables for keys with TTLs, restores, leases, locks, idempotency
- * keys, transactions across groups, history and indexes. executors.ts says what commands and queries do with them.
- * The list is in the order of the storage keys, which a flush needs.
- *
- * To add a table, give its records a kind in side-records.ts, store them with `SideRecords` or `SingleRecord`, and list
- * the table in `loadTables`. A kind that is not read when the table loads also belongs in `readOnDemand`, and needs
- * `checkRecord`. record-fates.ts says where a split puts each kind.
+ * The state machine of a group with a log. tables.ts lists its tables, and executors.ts says what commands and queries
+ * do with them.
  *
  * Results, events and stored records depend on the log alone, never on what a replica has flushed, cached or compacted.
  * The limits that decide a result are therefore constants, not settings.
@@ -17,8 +12,6 @@ import type {
   GetBlock,
   GroupId,
   LogFields,
-  Logger,
-  Metrics,
   PageEntry,
   Query,
   ReadReply,
@@ -30,153 +23,30 @@ import { definitionOf, hasRule } from '@kvorum/common/internal';
 import type { Flush } from '../storage/record-span.ts';
 import type { PinnedState, StateRecord } from '../storage/storage-ports.ts';
 import { CorruptRecord } from '../storage/storage-ports.ts';
-import { BackupTable } from './backup-table.ts';
-import type { ChangeSink } from './change-sink.ts';
-import { unwatched } from './change-sink.ts';
 import type { Blocked } from './commands/conflicts.ts';
 import { conflictOfRead, locksOfSteps } from './commands/conflicts.ts';
 import { answer, execute, executorOf } from './commands/executors.ts';
-import { DiscardTable } from './attachments/discard-table.ts';
 import { recordsAtCut } from './heirs/records-at-cut.ts';
-import { OverdueTable } from './overdue.ts';
-import { GroupHistory } from './history/group-history.ts';
-import { HistoryAudit } from './history/history-audit.ts';
-import { PreviousValues } from './history/previous-values.ts';
-import type { Audited } from './invariants.ts';
+import type { GroupHistory } from './history/group-history.ts';
 import { Invariants } from './invariants.ts';
-import { ResultTable } from './idempotency/result-table.ts';
 import type { IndexView } from './indexes/index-table.ts';
-import { IndexTable } from './indexes/index-table.ts';
-import { DecisionTable } from './intents/decision-table.ts';
-import { IntentTable } from './intents/intent-table.ts';
-import { LargeCommitTable } from './intents/large-commit-table.ts';
 import type { NamedLocks } from './intents/lock-set.ts';
 import { keyLock } from './intents/lock-set.ts';
 import { decodeKeyRecord } from './key-value/key-record.ts';
-import { KeyTable } from './key-value/key-table.ts';
-import { Keyspace } from './keyspace.ts';
-import type { RecordCache } from './key-value/record-cache.ts';
-import { LeaseTable } from './leases/lease-table.ts';
+import type { KeyTable } from './key-value/key-table.ts';
 import type { ReadProbe } from './read-probe.ts';
-import { PurgeTable } from './purge-table.ts';
 import type { GroupStorage } from './side-records.ts';
 import { flushAll } from './side-records.ts';
 import type { Heir } from './splits/division.ts';
-import type { ApplyContext, Execution, LogTime, QueryTime, StateMachine, Table } from './state-machine.ts';
+import type { ApplyContext, Execution, LogTime, QueryTime, StateMachine } from './state-machine.ts';
 import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
-import { storedCounts } from './stored-counts.ts';
-import type { PinnedTables, Tables } from './tables.ts';
-import { UsageTable } from './usage/usage-table.ts';
+import type { LoadedTables, MachineOptions, PinnedTables, Tables } from './tables.ts';
+import { loadTables } from './tables.ts';
 
 /** A longer command may name many keys. */
 const SHORT_COMMAND_BYTES = 512;
 /** Only an extended transaction has a longer encoding. Replicas must agree on this bound, so it never changes. */
 const ORDINARY_COMMAND_BYTES_MAX = 1.5 * 1024 * 1024;
-
-export interface MachineOptions {
-  readonly cache: RecordCache;
-  readonly metrics: Metrics;
-  readonly changes?: ChangeSink | undefined;
-  /** Takes the violations of invariants. */
-  readonly logger?: Logger | undefined;
-}
-
-export interface LoadedTables extends Tables {
-  /** Set at the start of an entry, and cleared by any command but a plain put. */
-  isPlain: boolean;
-  /**
-   * All tables, in the order of their storage keys. They also expire in that order: leases before timers, so that no
-   * lock waits behind a backlog of keys.
-   */
-  readonly all: readonly Table[];
-  /** The tables that are skipped while `isPlain`, and the others. */
-  readonly optional: readonly Table[];
-  readonly basic: readonly Table[];
-  /** The tables that can have deadlines. */
-  readonly timed: readonly Table[];
-  readonly audited: readonly Audited[];
-}
-
-export function loadTables(
-  place: GroupStorage,
-  { cache, metrics, changes = unwatched }: MachineOptions,
-  invariants = new Invariants(place.group, metrics),
-): LoadedTables {
-  const intents = new IntentTable(place);
-  const table = new KeyTable(place, cache);
-  const previous = new PreviousValues(place, table);
-  const history = new GroupHistory(place, previous);
-  const indexes = new IndexTable(place, cache);
-  const keys = new Keyspace(place, table, metrics, changes, {
-    intents,
-    history: history.recorder,
-    indexes,
-    invariants,
-  });
-  const leases = new LeaseTable(place, keys, metrics, intents, invariants);
-  const decisions = new DecisionTable(place);
-  const results = new ResultTable(place);
-  const overdue = new OverdueTable(place, keys.timers, leases, intents);
-  const discards = new DiscardTable(place, keys);
-  const purges = new PurgeTable(place, {
-    group: place.group,
-    counts: storedCounts(place),
-    history: history.table,
-    results,
-    intents,
-    keys,
-    discards,
-  });
-  const usage = new UsageTable(place, table, intents);
-  const largeCommits = new LargeCommitTable(place);
-  const backups = new BackupTable(place);
-  const all: Table[] = [
-    keys.table,
-    keys.restore,
-    keys.leased,
-    leases,
-    keys.timers,
-    results,
-    intents,
-    decisions,
-    history.table,
-    overdue,
-    purges,
-    previous,
-    usage,
-    largeCommits,
-    backups,
-    discards,
-    indexes,
-  ];
-  const optional: Table[] = [leases, keys.timers, results, intents, decisions, purges, discards, indexes];
-  const basic = all.filter((table) => !optional.includes(table));
-  const timed = all.filter((table) => 'expire' in table);
-  const audited = [intents, leases, new HistoryAudit(history.table, (revision) => intents.has(revision))];
-  return {
-    group: place.group,
-    invariants,
-    isPlain: false,
-    keys,
-    leases,
-    results,
-    intents,
-    decisions,
-    history,
-    overdue,
-    purges,
-    usage,
-    largeCommits,
-    backups,
-    discards,
-    indexes,
-    all,
-    optional,
-    basic,
-    timed,
-    audited,
-  };
-}
 
 function hasOnlyPlainKeys(tables: LoadedTables, now: LogTime): boolean {
   const { keys, leases, results, intents, indexes, purges, discards, optional } = tables;
@@ -252,15 +122,15 @@ export class KeyValueMachine implements StateMachine {
     return this.#tables.isPlain;
   }
 
-  get intents(): Pick<IntentTable, 'size' | 'all' | 'get' | 'has' | 'blockerOf' | 'lastFinishedPart'> {
+  get intents(): Pick<Tables['intents'], 'size' | 'all' | 'get' | 'has' | 'blockerOf' | 'lastFinishedPart'> {
     return this.#tables.intents;
   }
 
-  get largeCommits(): Pick<LargeCommitTable, 'overlapping'> {
+  get largeCommits(): Pick<Tables['largeCommits'], 'overlapping'> {
     return this.#tables.largeCommits;
   }
 
-  get backups(): Pick<BackupTable, 'statusAt'> {
+  get backups(): Pick<Tables['backups'], 'statusAt'> {
     return this.#tables.backups;
   }
 
@@ -268,7 +138,7 @@ export class KeyValueMachine implements StateMachine {
     return this.#tables.indexes;
   }
 
-  get decisions(): Pick<DecisionTable, 'size' | 'commits' | 'recordOf'> {
+  get decisions(): Pick<Tables['decisions'], 'size' | 'commits' | 'recordOf'> {
     return this.#tables.decisions;
   }
 
@@ -276,15 +146,15 @@ export class KeyValueMachine implements StateMachine {
     return this.#tables.history;
   }
 
-  get purges(): Pick<PurgeTable, 'isSweeping' | 'latest' | 'completed' | 'logMs' | 'tickInMs'> {
+  get purges(): Pick<Tables['purges'], 'isSweeping' | 'latest' | 'completed' | 'logMs' | 'tickInMs'> {
     return this.#tables.purges;
   }
 
-  get discards(): Pick<DiscardTable, 'isSweeping' | 'tickInMs'> {
+  get discards(): Pick<Tables['discards'], 'isSweeping' | 'tickInMs'> {
     return this.#tables.discards;
   }
 
-  get usage(): Pick<UsageTable, 'tallies' | 'track' | 'unlinked'> {
+  get usage(): Pick<Tables['usage'], 'tallies' | 'track' | 'unlinked'> {
     return this.#tables.usage;
   }
 
@@ -312,7 +182,7 @@ export class KeyValueMachine implements StateMachine {
     return !this.isPlain && this.#tables.keys.timers.size + this.#tables.leases.size > 0;
   }
 
-  get leases(): Pick<LeaseTable, 'get' | 'hasFewerThan' | 'size'> {
+  get leases(): Pick<Tables['leases'], 'get' | 'hasFewerThan' | 'size'> {
     return this.#tables.leases;
   }
 

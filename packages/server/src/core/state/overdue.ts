@@ -17,8 +17,15 @@ import type { Lease } from './leases/lease-record.ts';
 import type { LeaseTable } from './leases/lease-table.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
 import { SIDE_RECORD, sideKinds, SingleRecord } from './side-records.ts';
-import type { ApplyContext, LogTime, QueryTime, Table } from './state-machine.ts';
+import type { ApplyContext, Execution, LogTime, QueryTime, Table } from './state-machine.ts';
 import type { TimerIndex } from './expiry/timer-index.ts';
+
+/** Delays a purge. An overdue key reads as absent, but its expiry would still copy its value into the history. */
+export const EXPIRY_BACKLOG: Execution = {
+  type: 'not-executed',
+  code: 'busy',
+  message: 'expired keys are still being removed; retry later',
+};
 
 const timeRecord: RecordKind<LogTime> = {
   prefix: [SIDE_RECORD, sideKinds.expiryTime],

@@ -1,22 +1,44 @@
-/** The commands that register an index, and the checks that transactions make on one. Stateless. */
+/** The commands and queries on indexes, and the checks that transactions make on one. Stateless. */
 import type { CommandResult, Version } from '@kvorum/common';
 import { equalBytes } from '@kvorum/common';
 import type {
   IndexCheck,
+  IndexQuery,
   IndexRegisterCommand,
   IndexRegistered,
   IndexUnregisterCommand,
 } from '@kvorum/common/internal';
-import { stateOf } from '../indexes/index-answers.ts';
+import { answerIndexQuery, stateOf } from '../indexes/index-answers.ts';
 import type { Registration } from '../indexes/registration-table.ts';
 import type { Keyspace } from '../keyspace.ts';
 import type { ApplyContext } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
+import type { Answerer } from './handlers.ts';
+import { defineHandlers } from './handlers.ts';
 
 /** The work of comparing a new registration with an existing one. */
 const COMPARISON_WORK_BYTES = 8;
 
-export function register(
+const answer: Answerer<IndexQuery> = ({ indexes, keys }, query, overdue) =>
+  answerIndexQuery({ indexes, keys: keys.table, overdue, isRestoring: keys.restore.isUnfinished }, query);
+
+export const indexHandlers = defineHandlers({
+  'index-register': {
+    probe: ({ keys }, { key }, probe) => probe.read(() => keys.get(key)),
+    run: ({ keys }, ...rest) => register(keys, ...rest),
+  },
+  'index-unregister': { run: ({ keys }, command) => unregister(keys, command) },
+  'index-clean': {
+    probe: ({ indexes }, _, probe) => probe.read(() => indexes.nextToClean()),
+    run: ({ keys }, _, revision, context) => clean(keys, revision, context),
+  },
+  'index-marks': answer,
+  'index-entry': answer,
+  'index-entries': answer,
+  'index-list': answer,
+});
+
+function register(
   keys: Keyspace,
   { key, verifies }: IndexRegisterCommand,
   revision: Version,
@@ -34,13 +56,13 @@ export function register(
   return registered(keys, index?.since === verifies ? indexes.verify(index) : index);
 }
 
-export function unregister(keys: Keyspace, { key, upTo = Infinity }: IndexUnregisterCommand): IndexRegistered {
+function unregister(keys: Keyspace, { key, upTo = Infinity }: IndexUnregisterCommand): IndexRegistered {
   const index = keys.indexes.registrationOf(key);
   if (index !== undefined && index.registeredAt <= upTo) keys.indexes.unregister(index);
   return registered(keys, keys.indexes.registrationOf(key));
 }
 
-export function clean({ indexes }: Keyspace, version: Version, context: ApplyContext): CommandResult {
+function clean({ indexes }: Keyspace, version: Version, context: ApplyContext): CommandResult {
   context.workBytes += KEY_WORK_BYTES * indexes.clean();
   return { type: 'written', version };
 }

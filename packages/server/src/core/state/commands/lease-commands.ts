@@ -18,6 +18,10 @@ import { chargeLease } from '../tombstone-limit.ts';
 import type { Lease } from '../leases/lease-record.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import { LINK_BYTES } from '../leases/lease-table.ts';
+import { leaseLock } from '../intents/lock-set.ts';
+import type { Footprint } from './footprints.ts';
+import { exclusive } from './footprints.ts';
+import { defineHandlers } from './handlers.ts';
 
 type Of<Type extends LeaseCommand['type']> = Extract<LeaseCommand, { type: Type }>;
 
@@ -33,12 +37,31 @@ export const STILL_ENDING: Execution = {
   message: 'the keys of an ended lease with this id are still being removed; retry later',
 };
 
-export function grant(
-  leases: LeaseTable,
-  command: Of<'lease-grant'>,
-  revision: Version,
-  context: ApplyContext,
-): Execution {
+/** The footprint of a command on a lease. Only a command that ends the lease needs its lock. */
+const onLease: Footprint<Extract<LeaseCommand, { lease: number }>> = {
+  locks: ({ leases }, command) => {
+    if (command.type === 'lease-grant') return undefined;
+    const endsLease = command.type !== 'lease-link' || hasLostSublease(leases.get(command.lease), command.part);
+    return endsLease ? exclusive(leaseLock(command.lease)) : undefined;
+  },
+  probe: ({ leases, indexes }, { type, lease }, probe) => {
+    if (indexes.size > 0 && (type === 'lease-revoke' || type === 'lease-break')) leases.probeEnd(lease, probe);
+  },
+  expire: ({ leases }, { lease }, context) => leases.expireIfDue(lease, context),
+};
+
+export const leaseHandlers = defineHandlers({
+  'lease-grant': { ...onLease, run: ({ leases }, ...rest) => grant(leases, ...rest) },
+  'lease-link': { ...onLease, run: ({ leases }, ...rest) => link(leases, ...rest) },
+  'lease-renew': { run: ({ leases, overdue }, command, _, context) => renew(leases, overdue.view(), command, context) },
+  'lease-revoke': { ...onLease, run: ({ leases }, ...rest) => revoke(leases, ...rest) },
+  'lease-break': { ...onLease, run: ({ leases }, ...rest) => revoke(leases, ...rest) },
+  'lease-list': {
+    run: ({ leases, overdue, group }, command, _, context) => list(leases, overdue.view(), command, group, context),
+  },
+});
+
+function grant(leases: LeaseTable, command: Of<'lease-grant'>, revision: Version, context: ApplyContext): Execution {
   if (leases.hasRemnant(command.lease)) return STILL_ENDING;
   const lease = granted(leases, command, command.remainingMs, revision, context);
   if (typeof lease === 'string') return failed(lease);
@@ -79,7 +102,7 @@ export function granted(
   };
 }
 
-export function link(
+function link(
   leases: LeaseTable,
   { lease: id, part }: Of<'lease-link'>,
   revision: Version,
@@ -103,11 +126,11 @@ export function link(
 }
 
 /** Whether the lease lists an earlier sublease in the group of `part`. That one has expired with its keys. */
-export function hasLostSublease(lease: Lease | undefined, part: Sublease | undefined): boolean {
+function hasLostSublease(lease: Lease | undefined, part: Sublease | undefined): boolean {
   return lease?.links.some(({ group, grantedAt }) => group === part?.group && grantedAt !== part.grantedAt) === true;
 }
 
-export function renew(
+function renew(
   leases: LeaseTable,
   overdue: Overdue | undefined,
   command: Of<'lease-renew'>,
@@ -126,7 +149,7 @@ export function renew(
   return { type: 'renewed', leases: renewed };
 }
 
-export function revoke(
+function revoke(
   leases: LeaseTable,
   command: Of<'lease-revoke' | 'lease-break'>,
   revision: Version,
@@ -148,7 +171,7 @@ export function revoke(
   return { type: 'revoked', existed: true, parts: lease.links };
 }
 
-export function list(
+function list(
   leases: LeaseTable,
   overdue: Overdue | undefined,
   { key, after }: Of<'lease-list'>,

@@ -10,6 +10,9 @@ import { granted, STILL_ENDING } from './lease-commands.ts';
 import type { Claim } from '../leases/lease-record.ts';
 import type { LeaseTable } from '../leases/lease-table.ts';
 import { stateIn } from '../leases/lock-table.ts';
+import type { Footprint } from './footprints.ts';
+import { expireClaims } from './footprints.ts';
+import { defineHandlers } from './handlers.ts';
 
 /** It is no result, so that an idempotency key stays free for the claim that follows. */
 const FOREIGN_LEASE: Execution = {
@@ -18,11 +21,24 @@ const FOREIGN_LEASE: Execution = {
   message: 'a split has moved the lock, and the lease has no claim on it; claim the lock with a new lease',
 };
 
+const onLock: Footprint<LockCommand> = {
+  expire: (tables, { key, lease }, context) => {
+    expireClaims(tables, key, context);
+    tables.leases.expireIfDue(lease, context);
+  },
+};
+
+export const lockHandlers = defineHandlers({
+  lock: { ...onLock, run: ({ leases, group }, command, ...rest) => claimLock(leases, command, group, ...rest) },
+  'lock-state': ({ leases }, query, overdue) => lockState(leases, overdue, query),
+  'lock-list': ({ leases }, query, overdue, now) => listLocks(leases, overdue, query, now),
+});
+
 /**
  * A command that is repeated with the same lease, for instance in a new session, finds its claim and keeps its place.
  * Only the lease's home creates a claim. Elsewhere it would belong to a part that the home may not list.
  */
-export function claimLock(
+function claimLock(
   leases: LeaseTable,
   command: LockCommand,
   group: GroupId,
@@ -55,7 +71,7 @@ export function claimLock(
   return { type: 'claim', token: claim.token, isHeld };
 }
 
-export function lockState(table: LeaseTable, overdue: Overdue | undefined, query: LockStateQuery): LockStateAnswer {
+function lockState(table: LeaseTable, overdue: Overdue | undefined, query: LockStateQuery): LockStateAnswer {
   const queue = liveQueue(table, overdue, bytesToMapKey(query.key));
   const permits = queue[0]?.permits ?? 0;
   const holders = queue.slice(0, permits).map(({ token, value }) => ({ token, value }));
@@ -69,7 +85,7 @@ export function lockState(table: LeaseTable, overdue: Overdue | undefined, query
 }
 
 /** A page ends with the lock that takes it to `PAGE_BYTES_MAX`. */
-export function listLocks(
+function listLocks(
   table: LeaseTable,
   overdue: Overdue | undefined,
   { key, end, locksMax }: LockListQuery,

@@ -4,7 +4,7 @@ import { encodeRestoreMarker, KEEP_EXPIRY, MetricsRegistry } from '@kvorum/commo
 import { expect, it } from 'vitest';
 import { atomic, grant, GROUP, leased, putWith, Rig, step, ttl } from '@kvorum/test-support/core/rig';
 import { b, put } from '@kvorum/test-support/core/values';
-import { loadTables } from '../../../../src/core/state/key-value-machine.ts';
+import { loadTables } from '../../../../src/core/state/tables.ts';
 import { EntryContext } from '../../../../src/core/state/entry-context.ts';
 import { RecordCache } from '../../../../src/core/state/key-value/record-cache.ts';
 import type { Draft } from '../../../../src/core/state/commands/transaction.ts';

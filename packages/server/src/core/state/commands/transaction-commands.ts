@@ -1,6 +1,6 @@
 /**
- * What the commands of two-phase commit do to a group's state. `execute` has checked that no intent is in their way.
- * Stateless. docs/internals/transactions.md describes the protocol.
+ * The commands of transactions, within one group and in two-phase commit. `execute` has checked that no intent is in
+ * their way. Stateless. docs/internals/transactions.md describes the protocol.
  */
 import type { Version } from '@kvorum/common';
 import { NO_KEY } from '@kvorum/common';
@@ -13,9 +13,10 @@ import type {
   Reserved,
   ResolveCommand,
   Settled,
+  Steps,
 } from '@kvorum/common/internal';
-import { isStrictMode } from '@kvorum/common/internal';
-import { commit, outcomeOf, prepare } from './transaction.ts';
+import { isIndexStep, isStrictMode } from '@kvorum/common/internal';
+import { commit, isBlind, outcomeOf, prepare } from './transaction.ts';
 import type { ApplyContext, Execution } from '../state-machine.ts';
 import { KEY_WORK_BYTES } from '../state-machine.ts';
 import type { Tables } from '../tables.ts';
@@ -24,18 +25,95 @@ import { decisionsOf } from '../intents/decision-table.ts';
 import type { Intent, Write } from '../intents/intent-record.ts';
 import { lockedBy } from '../intents/lock-set.ts';
 import { mergeOutcomes } from './merge-outcomes.ts';
+import type { Footprint } from './footprints.ts';
+import { expireClaims, expireKey, sampleOf } from './footprints.ts';
+import { defineHandlers } from './handlers.ts';
+import { passesIndexCheck } from './index-commands.ts';
 
 const DONE: Settled = { type: 'settled', commit: [], abort: [] };
 /** The result of a large transaction that must start again. */
-export const ENDED: Reserved = { type: 'reserved', state: 'ended' };
+const ENDED: Reserved = { type: 'reserved', state: 'ended' };
+
+const onSteps: Footprint<Steps> = {
+  locks: (tables, steps, entry) => {
+    // A part seldom conflicts, and then need not evaluate its checks twice. Other commands count that as work.
+    const isPart = 'kind' in steps && steps.kind === 'part';
+    if (isPart && tables.intents.blockerOf(locksOfSteps(tables, steps, entry, false)) === Infinity) return undefined;
+    return locksOfSteps(tables, steps, entry);
+  },
+  probe: ({ keys, overdue: { mayExist } }, { checks, operations }, probe) => {
+    for (const check of sampleOf(checks, probe)) {
+      const { type, key } = check;
+      if (type === 'lock') continue;
+      if (mayExist) keys.probe(key, true, probe);
+      if (isIndexStep(check)) probe.read(() => passesIndexCheck(keys, check));
+      else if (!mayExist) probe.read(() => keys.get(key));
+    }
+    for (const operation of sampleOf(operations, probe)) {
+      keys.probe(operation.key, mayExist || !isBlind(operation), probe);
+      if (operation.type === 'put' || 'marker' in operation) keys.probeNamed(operation, probe);
+    }
+  },
+  expire: (tables, { checks, operations }, context) => {
+    for (const step of [...checks, ...operations]) {
+      if (step.type === 'lock') expireClaims(tables, step.key, context);
+      else expireKey(tables, step.key, context);
+      if ('expiry' in step && step.expiry.type === 'lease') tables.leases.expireIfDue(step.expiry.lease, context);
+    }
+  },
+};
+
+const onIntents: Footprint<FinishCommand> = {
+  probe: ({ keys, intents, history }, fates, probe) => {
+    const [{ commit, abort }] = intents.divide(fates);
+    for (const revision of [...commit, ...abort]) probe.read(() => history.recorder.probeFinish(revision));
+    for (const revision of commit)
+      for (const { key, record, covers } of intents.get(revision)?.writes ?? []) {
+        keys.probe(key, record?.version !== revision, probe);
+        keys.probeNamed({ key, value: record?.value, covers }, probe);
+      }
+    for (const revision of commit)
+      for (const operation of intents.get(revision)?.listOperations ?? []) {
+        keys.probeIndexes(operation.key, probe);
+        keys.probeNamed(operation, probe);
+      }
+    for (const revision of [...commit, ...abort])
+      for (const locked of intents.get(revision)?.overdue.map(lockedBy) ?? [])
+        if (typeof locked !== 'number') keys.probe(locked, true, probe);
+  },
+};
+
+export const transactionHandlers = defineHandlers({
+  atomic: {
+    ...onSteps,
+    run: ({ keys, leases }, command, revision, context) => {
+      const prepared = prepare(keys, leases, command, revision, context);
+      return prepared.type === 'draft' ? commit(keys, prepared, context) : prepared;
+    },
+  },
+  // Its coordinator logs it only to look up a stored result.
+  distributed: { run: () => ({ type: 'not-executed', ...CONFLICT }) },
+  prepare: { ...onSteps, run: prepareBranch },
+  decide: { ...onSteps, run: decide },
+  finish: { ...onIntents, run: (tables, command, _, context) => finish(tables, command, context) },
+  resolve: { run: resolve },
+  forget: { run: forget },
+  // Home logs these only if it does not have their transaction.
+  part: { run: () => ENDED },
+  'end-parts': { run: () => ENDED },
+  'decide-parts': { run: decideParts },
+  // A leader answers a valid one without the log.
+  reserve: {
+    run: () => ({
+      type: 'not-executed',
+      code: 'bad-request',
+      message: 'reserve needs a request of its own, which names the reservation',
+    }),
+  },
+});
 
 /** A branch that is rejected or fails keeps shared locks, so that what it has seen still holds when home decides. */
-export function prepareBranch(
-  tables: Tables,
-  command: PrepareCommand,
-  revision: Version,
-  context: ApplyContext,
-): Execution {
+function prepareBranch(tables: Tables, command: PrepareCommand, revision: Version, context: ApplyContext): Execution {
   const { group, keys, leases, intents, history, invariants } = tables;
   if (intents.isFull)
     return {
@@ -77,7 +155,7 @@ export function prepareBranch(
 }
 
 /** The serialization point of the transaction. */
-export function decide(
+function decide(
   { keys, leases, decisions, history }: Tables,
   command: DecideCommand,
   revision: Version,
@@ -96,7 +174,7 @@ export function decide(
 }
 
 /** Commits the parts of a large transaction. The client needs only the latest intent of each group, for its session. */
-export function decideParts({ decisions, history }: Tables, command: DecidePartsCommand, version: Version): Execution {
+function decideParts({ decisions, history }: Tables, command: DecidePartsCommand, version: Version): Execution {
   if (command.base < decisions.partsWatermark) return ENDED;
   history.recorder.advanceTo(command.timeMs);
   for (const part of command.intents) decisions.commit(part, version, history.recorder.timeMs);
@@ -104,7 +182,7 @@ export function decideParts({ decisions, history }: Tables, command: DecideParts
   return { type: 'verdict', outcome: { type: 'committed', version, results: [] }, intents: [...latest.values()] };
 }
 
-export function finish(tables: Tables, fates: FinishCommand, context: ApplyContext): Settled {
+function finish(tables: Tables, fates: FinishCommand, context: ApplyContext): Settled {
   const [command, left] = tables.intents.divide(fates);
   for (const decision of command.decisions ?? [])
     if (tables.intents.has(decision.revision)) tables.history.recorder.decided(decision);
@@ -113,7 +191,7 @@ export function finish(tables: Tables, fates: FinishCommand, context: ApplyConte
   return { type: 'settled', ...left };
 }
 
-export function resolve(
+function resolve(
   { decisions, invariants }: Tables,
   { group, kind, intents }: ResolveCommand,
   revision: Version,
@@ -133,7 +211,7 @@ export function resolve(
   return { type: 'settled', ...fates, decisions: decisionsOf(records) };
 }
 
-export function forget({ decisions }: Tables, { group, revisions }: ForgetCommand): Settled {
+function forget({ decisions }: Tables, { group, revisions }: ForgetCommand): Settled {
   for (const revision of revisions) decisions.forget({ group, revision });
   return DONE;
 }
