@@ -201,8 +201,9 @@ export {
 } from './layout/layout.ts';
 export { leaderOrder, leaderRanking } from './layout/leader-order.ts';
 export { dataGroups, rangeOf } from './layout/partitions.ts';
-export type { Counts, GroupAddress } from './layout/splits.ts';
+export type { Counts, GroupAddress, Routed } from './layout/splits.ts';
 export {
+  addressOf,
   ancestorOf,
   commitSplit,
   countsOf,
@@ -211,6 +212,7 @@ export {
   heirsOf,
   isSplitting,
   layoutAfter,
+  layoutOfRequest,
   lineageOf,
   plannedCountsOf,
   SPLIT_FACTOR_MAX,

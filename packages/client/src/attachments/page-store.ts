@@ -12,7 +12,7 @@ import type { Scanned } from '../keys/reads/scan.ts';
 import { scanGroups } from '../keys/reads/scan.ts';
 import { atomicCommand, commit } from '../keys/writes/commit.ts';
 import { Partition } from '../partitions/partition.ts';
-import { inHeirs } from '../partitions/walk.ts';
+import { inPartition } from '../partitions/walk.ts';
 
 /** The size of the pages that one transaction frees. Each counts `PAGE_COST_BYTES` more, which bounds their number. */
 const FREED_BYTES_MAX = 1024 * 1024;
@@ -63,14 +63,13 @@ export class PageStore {
   }
 
   /** Any one partition can tell: a restore marks all before its first write, and clears none before its last. */
-  async isRestoring(partition: Partition): Promise<boolean> {
-    const isMarked = async (heir: Partition): Promise<boolean> => {
-      const markers = new RestoreMarkers([heir.group], async (command) =>
-        resultIn(await heir.submit(this.#context, command, this.#options)),
+  isRestoring({ group }: Partition): Promise<boolean> {
+    return inPartition(this.#context, group, this.#options, async (partition) => {
+      const markers = new RestoreMarkers([group], async (command) =>
+        resultIn(await partition.submit(this.#context, command, this.#options)),
       );
       return (await markers.read()).size > 0;
-    };
-    return (await inHeirs(partition, isMarked)).includes(true);
+    });
   }
 
   /**

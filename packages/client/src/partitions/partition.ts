@@ -5,13 +5,13 @@
 import type { GroupId, Layout } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
-import { countsOf, dataGroups, heirsOf, splitsOf } from '@kvorum/common/internal';
+import { addressOf, countsOf, dataGroups, heirsOf, splitsOf } from '@kvorum/common/internal';
 import { unexpected } from '../calls/boundary/results.ts';
 import type { ClientContext } from '../calls/context.ts';
 import type { CallOptions } from '../calls/key-value.ts';
 import type { Freshness, Operation, OperationResult } from '../core/index.ts';
 import type { Reply, ReplyOf } from '../core/procedures/requests.ts';
-import { addressOf, GroupSplitError, heirsAfter } from '../core/routing/addresses.ts';
+import { GroupSplitError, heirsAfter } from '../core/routing/addresses.ts';
 import { refreshLayout } from '../calls/current-layout.ts';
 
 export class Partition {

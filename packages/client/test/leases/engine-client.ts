@@ -4,6 +4,7 @@
  */
 import type { Credential, Dialer, Layout } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
+import { addressOf } from '@kvorum/common/internal';
 import { countingRandom } from '@kvorum/testing';
 import type { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { at } from '@kvorum/test-support/core/memory-cluster';
@@ -11,7 +12,6 @@ import { b } from '@kvorum/test-support/core/values';
 import type { Callback, ClaimSpec, HeldClaim, KeptLease, Operation, OperationResult } from '../../src/core/index.ts';
 import { ClientCore, defaultClientTimings, LeaseEngine } from '../../src/core/index.ts';
 import { listLeases } from '../../src/core/leases/lease-protocol.ts';
-import { addressOf } from '../../src/core/routing/addresses.ts';
 
 export const TTL_MS = 3000;
 export const TIMEOUT_MS = 5000;

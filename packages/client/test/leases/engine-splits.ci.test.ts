@@ -1,6 +1,7 @@
 /** The lease engine against real nodes on a manual clock, while their partitions split. */
 import type { KeyLifetime, Layout } from '@kvorum/common';
 import { groupOfKey, homeOfLease, keysWith } from '@kvorum/common';
+import { addressOf } from '@kvorum/common/internal';
 import { describe, expect, it } from 'vitest';
 import { MemoryCluster } from '@kvorum/test-support/core/memory-cluster';
 import { names, putWith } from '@kvorum/test-support/core/rig';
@@ -10,7 +11,6 @@ import { OWN_WATCHES_MAX } from '../../src/core/leases/claim-waits.ts';
 import { describeLease } from '../../src/core/leases/lease-protocol.ts';
 import type { ListedLocks } from '../../src/core/leases/lock-listing.ts';
 import { breakClaim, listLocks } from '../../src/core/leases/lock-listing.ts';
-import { addressOf } from '../../src/core/routing/addresses.ts';
 import { EngineClient, TIMEOUT_MS, TTL_MS } from './engine-client.ts';
 
 const KEYS = names(16);

@@ -6,14 +6,12 @@
 import { DecodeError, decodeUtf8, equalBytes } from '../encoding/codec.ts';
 import type { Problem } from '../errors/problem.ts';
 import type { GroupId } from '../ids.ts';
-import type { Layout } from '../layout/layout.ts';
+import type { Partitioning } from '../layout/partitions.ts';
 import { dataGroups, groupOfKey, routingTag } from '../layout/partitions.ts';
 import type { Command } from './commands.ts';
 import { unwrapped } from './operations.ts';
 import type { Query } from './queries.ts';
 import { stepsDefinition } from './transactions.ts';
-
-type Partitioning = Pick<Layout, 'routing' | 'groups' | 'formerCounts'>;
 
 /** Refuses an `atomic` command whose keys and lock names are not certain to share a group. @internal */
 export function tagProblem(layout: Partitioning, operation: Command | Query): Problem | undefined {

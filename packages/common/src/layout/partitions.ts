@@ -8,6 +8,9 @@ import { murmur3 } from './key-hash.ts';
 import type { Layout } from './layout.ts';
 import { countsOf } from './splits.ts';
 
+/** The part of a layout that gives each key its group. */
+export type Partitioning = Pick<Layout, 'routing' | 'groups' | 'formerCounts'>;
+
 const BRACE_OPEN = 0x7b;
 const BRACE_CLOSE = 0x7d;
 
@@ -25,12 +28,7 @@ export function routingTag(key: Uint8Array): Uint8Array {
  * Returns the group of the key in [start, end). The hash is scaled to the number of partitions, so all of its bits
  * count.
  */
-export function groupOfKey(
-  layout: Pick<Layout, 'routing' | 'groups' | 'formerCounts'>,
-  key: Uint8Array,
-  start = 0,
-  end = key.length,
-): GroupId {
+export function groupOfKey(layout: Partitioning, key: Uint8Array, start = 0, end = key.length): GroupId {
   const partitions = partitionCount(layout);
   return partitions === 1 ? 1 : groupOfHash(keyHash(layout, key, start, end), partitions, layout.formerCounts);
 }

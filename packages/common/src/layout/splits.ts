@@ -23,11 +23,21 @@ export interface GroupAddress {
   readonly splits: number;
 }
 
+/** A request or an address, which names the number of splits that routed it. @internal */
+export interface Routed {
+  readonly splits?: number | undefined;
+}
+
 type Counted = Pick<Layout, 'groups' | 'formerCounts'>;
 
 /** The number of splits that the layout has committed. @internal */
 export function splitsOf({ formerCounts }: Pick<Layout, 'formerCounts'>): number {
   return formerCounts === undefined ? 0 : formerCounts.length;
+}
+
+/** @internal */
+export function addressOf(layout: Pick<Layout, 'formerCounts'>, group: GroupId): GroupAddress {
+  return { group, splits: splitsOf(layout) };
 }
 
 /** @internal */
@@ -80,6 +90,11 @@ export function layoutAfter<Each extends Counted>(layout: Each, splits: number):
   if (count === undefined) return layout;
   const formerCounts = splits === 0 ? undefined : layout.formerCounts?.slice(0, splits);
   return { ...layout, groups: layout.groups.slice(0, count + 1), formerCounts };
+}
+
+/** The layout as it routed the request. A layout that lacks one of the request's splits stays as it is. @internal */
+export function layoutOfRequest<Each extends Counted>(layout: Each, { splits = 0 }: Routed): Each {
+  return layoutAfter(layout, splits);
 }
 
 /** The groups that hold the hashes of the address under the last count, in the order of their ids. @internal */

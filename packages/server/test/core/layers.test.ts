@@ -241,7 +241,7 @@ describe('the knowledge of splits', () => {
     const outsideComments = new RegExp(`^(?!\\s*(\\*|/\\*|//)).*(${names.source})`, 'm');
     const packages = ['common', 'server', 'client', 'cli', 'dashboard', 'http', 'redis', 'testing'];
     // Lower this number when a file stops using these names.
-    expect(filesIn(packages, outsideComments).length).toBeLessThanOrEqual(134);
+    expect(filesIn(packages, outsideComments).length).toBeLessThanOrEqual(117);
   });
 });
 
@@ -249,7 +249,7 @@ describe('above the servers', () => {
   const filesWith = (pattern: RegExp): string[] => filesIn(['client', 'cli', 'dashboard', 'http', 'redis'], pattern);
 
   it("only the client's core and the walker see the address of a group, or its failure after a split", () => {
-    const outside = filesWith(/GroupAddress|GroupSplitError|routing\/addresses|address\.splits/).filter(
+    const outside = filesWith(/GroupAddress|GroupSplitError|routing\/addresses|\baddressOf\b|address\.splits/).filter(
       (file) => !/^client\/src\/(core|partitions)\//.test(file),
     );
     // These two wrap `ClientCore.submit`, and pass its arguments on.

@@ -137,6 +137,6 @@ export const historyBugs = [
     ),
     name: 'watch-outlives-cut',
     wrong: 'A watch of a parent goes on after the cut, and so misses the changes of the children.',
-    edits: [{ at: 'WatchedGroup.endOutdated', find: 'watch.splits === this.splits', replace: 'true' }],
+    edits: [{ at: 'WatchedGroup.endOutdated', find: 'watch.splits === this.#applied.splits', replace: 'true' }],
   },
 ];

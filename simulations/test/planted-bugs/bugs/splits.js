@@ -28,7 +28,7 @@ export const splitBugs = [
     ...split,
     name: 'read-of-any-count',
     wrong: 'A group answers a read that was routed before its cut.',
-    edits: [{ at: 'ReadQueue.#serveRead', find: '(request.splits ?? 0) !== this.#state.splits', replace: 'false' }],
+    edits: [{ at: 'ReadQueue.#serveRead', find: '!this.#state.hasKeysOf(request)', replace: 'false' }],
   },
   {
     ...split,

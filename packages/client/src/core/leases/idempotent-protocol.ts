@@ -7,13 +7,12 @@
  */
 import type { GroupId, Idempotency } from '@kvorum/common';
 import { drawLeaseId, homeOfLease, KvorumError, NO_KEY, withIdempotency } from '@kvorum/common';
-import { dataGroups } from '@kvorum/common/internal';
+import { addressOf, dataGroups } from '@kvorum/common/internal';
 import type { KeptLease } from './kept-lease.ts';
 import type { ClaimContext, ClaimSpec, HeldClaim } from './lock-protocol.ts';
 import { claimCommand, drawClaimLease, readLock, retriesOf } from './lock-protocol.ts';
 import type { ReplyOf } from '../procedures/requests.ts';
 import { underOneLayout } from '../procedures/under-one-layout.ts';
-import { addressOf } from '../routing/addresses.ts';
 import { retry } from '../steps/retry.ts';
 import type { Action, Steps } from '../steps/steps.ts';
 import { perform } from '../steps/steps.ts';

@@ -8,7 +8,7 @@
 import type { GroupId, Idempotency, Layout, LeaseId, LockStateAnswer } from '@kvorum/common';
 import { drawLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
-import { dataGroups } from '@kvorum/common/internal';
+import { addressOf, dataGroups } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routing/client-ports.ts';
 import { ClaimWaits } from './claim-waits.ts';
 import { Draft } from './draft.ts';
@@ -21,7 +21,6 @@ import { claimLock, LOCK_RETRIES, observeLock, readHolders } from './lock-protoc
 import type { RequestCore } from '../procedures/requests.ts';
 import { Requests } from '../procedures/requests.ts';
 import { underOneLayout } from '../procedures/under-one-layout.ts';
-import { addressOf } from '../routing/addresses.ts';
 import { Revoker } from './revoker.ts';
 import { clientClosed } from '../steps/errors.ts';
 import { retry } from '../steps/retry.ts';

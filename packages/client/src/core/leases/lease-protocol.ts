@@ -11,10 +11,10 @@
 import type { GroupId, Layout, LeaseId, Sublease, LeaseStatus, RenewedLease } from '@kvorum/common';
 import { formatLeaseId, homeOfLease, KvorumError, NO_KEY } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
-import { ancestorOf, countsOf, firstSplitsOf, heirsOf, runPagesOf, splitsOf } from '@kvorum/common/internal';
+import { addressOf, ancestorOf, countsOf, firstSplitsOf, heirsOf, runPagesOf, splitsOf } from '@kvorum/common/internal';
 import type { Requests } from '../procedures/requests.ts';
 import { underOneLayout } from '../procedures/under-one-layout.ts';
-import { addressesOf, addressOf } from '../routing/addresses.ts';
+import { addressesOf } from '../routing/addresses.ts';
 import type { Action, Steps } from '../steps/steps.ts';
 import { perform, performAll } from '../steps/steps.ts';
 

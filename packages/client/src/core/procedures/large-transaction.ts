@@ -7,14 +7,14 @@
 import type { CommandResult, FailedCheck, GroupId, Layout, TransactionOperation, Version } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
 import type { EndPartsCommand, GroupAddress, PartCommand } from '@kvorum/common/internal';
-import { PARTS_HOME } from '@kvorum/common/internal';
+import { addressOf, PARTS_HOME } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routing/client-ports.ts';
 import { throwAsNotApplied } from '../steps/errors.ts';
 import type { RequestCore, Submitted } from './requests.ts';
 import { submitting, unexpectedReply } from './requests.ts';
 import type { Action, Steps } from '../steps/steps.ts';
 import { pause, perform } from '../steps/steps.ts';
-import { addressOf, GroupSplitError } from '../routing/addresses.ts';
+import { GroupSplitError } from '../routing/addresses.ts';
 
 /** All that a transaction does with one key. */
 export interface KeyStep {

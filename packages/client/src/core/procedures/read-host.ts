@@ -1,6 +1,7 @@
 /** The requests of snapshot reads and transactions, on a client core that has its layout. Stateless. */
 import type { GroupId, Layout, PageEntry, Version, Versioned } from '@kvorum/common';
 import { ANY_PAGE, groupOfKey, KvorumError } from '@kvorum/common';
+import { addressOf } from '@kvorum/common/internal';
 import { hasLog } from '../data-path/admission.ts';
 import type { ClientCore } from '../client-core.ts';
 import { submitting, unexpectedReply } from './requests.ts';
@@ -10,7 +11,7 @@ import type { ClusterSnapshot, SnapshotOptions } from './snapshot.ts';
 import { hasNoInstant, openSnapshot } from './snapshot.ts';
 import type { Steps } from '../steps/steps.ts';
 import { perform, performAll } from '../steps/steps.ts';
-import { addressOf, GroupSplitError } from '../routing/addresses.ts';
+import { GroupSplitError } from '../routing/addresses.ts';
 
 export type PinnedRead = KeyRead & Pick<PageEntry, 'expiresInMs' | 'lease'>;
 

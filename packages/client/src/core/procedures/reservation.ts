@@ -12,14 +12,13 @@
 import type { AtomicCommand, Layout } from '@kvorum/common';
 import { bytesToMapKey, groupOfKey, KvorumError } from '@kvorum/common';
 import type { GroupAddress, ReserveCommand } from '@kvorum/common/internal';
-import { extended, groupsOfSteps, NARROW, RESERVATION_MS, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
+import { addressOf, extended, groupsOfSteps, NARROW, RESERVATION_MS, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
 import type { ClientPorts } from '../routing/client-ports.ts';
 import type { Operation } from '../state/task.ts';
 import type { RequestCore } from './requests.ts';
 import { submitting } from './requests.ts';
 import type { Action, Steps } from '../steps/steps.ts';
 import { performAll } from '../steps/steps.ts';
-import { addressOf } from '../routing/addresses.ts';
 
 interface Booking {
   /** A split ends the booking. */

@@ -5,12 +5,7 @@
 import type { GroupId, Layout } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
 import type { Counts, GroupAddress } from '@kvorum/common/internal';
-import { countsOf, dataGroups, heirsOf, splitsOf } from '@kvorum/common/internal';
-
-/** @internal */
-export function addressOf(layout: Pick<Layout, 'formerCounts'>, group: GroupId): GroupAddress {
-  return { group, splits: splitsOf(layout) };
-}
+import { addressOf, countsOf, dataGroups, heirsOf } from '@kvorum/common/internal';
 
 /** @internal */
 export function addressOfKey(layout: Layout, key: Uint8Array): GroupAddress {

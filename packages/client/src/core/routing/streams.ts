@@ -55,12 +55,13 @@ export class Streams {
   }
 
   export(
-    { group, splits }: GroupAddress,
+    address: GroupAddress,
     credit: number,
     onPage: OnPushed,
     done: (answer: Answer) => void,
     member?: NodeId,
   ): ReplyStream {
+    const { group } = address;
     const refused = this.#refusal();
     if (refused !== undefined) {
       done(refused);
@@ -73,7 +74,7 @@ export class Streams {
       return ENDED_STREAM;
     }
     this.#unfinishedExports.set(group, target.link);
-    return target.link.openStream({ type: 'export', group, splits }, credit, onPage, (answer) => {
+    return target.link.openStream({ type: 'export', ...address }, credit, onPage, (answer) => {
       if (answer.type === 'reply' && answer.body.type === 'revision') {
         this.#unfinishedExports.delete(group);
         this.#noteRead(channel, answer.body.served.revision);

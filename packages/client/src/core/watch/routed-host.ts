@@ -4,7 +4,7 @@
 import type { Page, ScanQuery, Served } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import type { GroupAddress } from '@kvorum/common/internal';
-import { pagesIn, splitsOf } from '@kvorum/common/internal';
+import { pagesIn, addressOf } from '@kvorum/common/internal';
 import type { Channels } from '../routing/channels.ts';
 import type { ClientPorts } from '../routing/client-ports.ts';
 import type { Routes } from '../routing/routes.ts';
@@ -41,7 +41,7 @@ export function routedHost(ports: ClientPorts, routes: Routes, channels: Channel
           else if (outcome.type === 'page') done(joined(pagesIn(outcome)));
           else done(new KvorumError('bad-request', `unexpected reply type from the server: ${outcome.type}`));
         });
-      const address = { group, splits: splitsOf(routes.layout ?? {}) };
+      const address = addressOf(routes.layout ?? {}, group);
       const call = reader.submit(query, timings.watchReadTimeoutMs, onOutcome, undefined, address);
       return () => {
         isCancelled = true;

@@ -124,6 +124,12 @@ export class ReplicaSet {
     this.#settle();
   }
 
+  /** Whether the group's replica waits for other work of this node. It then neither fetches a snapshot nor leads. */
+  isHeldUp(group: GroupId, receiver: { isAwaited(group: GroupId): boolean }): boolean {
+    const replica = this.#replicas.get(group);
+    return replica !== undefined && this.heirs.isHeldUp(replica, receiver);
+  }
+
   /** A replica has passed a split. Opens its children, and deletes those that have moved away. */
   onSplit(group: GroupId): void {
     this.heirs.forget(group);

@@ -101,6 +101,7 @@ function stateOf(replica: Replica): LogState {
     canInstall: () => true,
     index: 0,
     splits: 0,
+    hasKeysOf: ({ splits = 0 }) => splits === 0,
     durableIndex: 0,
     logMs: 0,
     keptReplyBytes: 0,

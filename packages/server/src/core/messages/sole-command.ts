@@ -1,6 +1,7 @@
 /** Requests with a single command, which is how all commands of two-phase commit travel. Stateless. */
 import type { Command, CommandOutcome, ExecuteRequest, GroupId, GroupReply, Version } from '@kvorum/common';
 import { CommandCursor, encodeCommands } from '@kvorum/common';
+import type { Routed } from '@kvorum/common/internal';
 
 /** A cursor at the request's command; undefined if it has several. */
 export function soleCommand({ commands }: ExecuteRequest): CommandCursor | undefined {
@@ -17,10 +18,11 @@ export function soleOutcome(reply: GroupReply): CommandOutcome {
 }
 
 /**
- * A request in the node's own session, which deduplicates nothing. The command gets a revision above `after`. `splits`
- * are those by which it was routed.
+ * A request in the node's own session, which deduplicates nothing. The command gets a revision above `after`. It is
+ * routed like `origin`: an address, or the request on whose behalf it is sent.
  */
-export function nodeRequest(group: GroupId, command: Command, after: Version = 0, splits?: number): ExecuteRequest {
+export function nodeRequest(group: GroupId, command: Command, after: Version = 0, origin: Routed = {}): ExecuteRequest {
+  const { splits } = origin;
   const commands = encodeCommands([{ sequence: 0, command }]);
   return { type: 'execute', group, splits, session: 0, floor: 0, after, commands };
 }

@@ -8,7 +8,7 @@
  */
 import type { Credential, GroupId, GroupRequest, Served, Version } from '@kvorum/common';
 import { groupOfKey } from '@kvorum/common';
-import { splitsOf } from '@kvorum/common/internal';
+import { addressOf } from '@kvorum/common/internal';
 import type { DecisionLookUp, DirectAnswer } from '../replication/reads/direct-reader.ts';
 import type { AccessControl } from './access/access-control.ts';
 import type { HostedGroups } from './member/hosted-groups.ts';
@@ -45,9 +45,8 @@ export class DirectReads {
     const group = groupOfKey(groups.layout, key);
     const replica = groups.replicas.get(group);
     if (replica?.serves !== true) return undefined;
-    const splits = splitsOf(groups.layout);
-    if (replica.splits !== splits) return undefined;
-    const request: GroupRequest = { type: 'read', group, splits, query: { type: 'get', key } };
+    const request: GroupRequest = { type: 'read', query: { type: 'get', key }, ...addressOf(groups.layout, group) };
+    if (!replica.applied.hasKeysOf(request)) return undefined;
     if (!this.#host.access.allows(this.#credential, { type: 'group', forward: false, request })) return undefined;
     if (groups.router.check(request) !== undefined) return undefined;
     // A commit record proves the commit, even at a follower of the intent's home.
@@ -68,9 +67,9 @@ export class DirectReads {
   confirm({ key, group, served }: Pick<DirectRead, 'key' | 'group' | 'served'>, done: (leads: boolean) => void): void {
     const { groups } = this.#host.local;
     if (groups === undefined || groupOfKey(groups.layout, key) !== group) return done(false);
-    const splits = splitsOf(groups.layout);
+    const address = addressOf(groups.layout, group);
     // This linearizable query reads no key, so it waits for no disk, intent or tick.
-    groups.router.submit({ type: 'read', group, splits, query: { type: 'removals', key } }, false, {
+    groups.router.submit({ type: 'read', ...address, query: { type: 'removals', key } }, false, {
       reply: (reply) => done(reply.type === 'removals' && reply.served.ballot === served.ballot),
     });
   }

@@ -4,6 +4,7 @@
  */
 import type { Answer, ExecuteRequest, LogFields, PageEntry, Query, Version } from '@kvorum/common';
 import { decodeAll } from '@kvorum/common';
+import type { Routed } from '@kvorum/common/internal';
 import type { HistoryLimits } from '@kvorum/common/internal';
 import { encodeAll, tryDecode } from '@kvorum/common/internal';
 import type { LogCodec, LogTypes, ReplicatedLog } from '@kvorum/consensus';
@@ -159,6 +160,11 @@ export class AppliedView<T extends LogTypes> implements AppliedState {
   /** The number of splits that the applied state has passed. @internal */
   get splits(): number {
     return this.#state.splits;
+  }
+
+  /** Whether the request was routed to the keys that the applied state has. @internal */
+  hasKeysOf(request: Routed): boolean {
+    return this.#state.hasKeysOf(request);
   }
 
   /** The replica's estimate of the present log time, in which the deadlines of keys count. */

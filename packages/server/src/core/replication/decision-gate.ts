@@ -105,7 +105,9 @@ export class DecisionGate<T extends LogTypes = LogTypes> {
     const { applied, coordination, isBeingReplaced } = this.#state;
     if (coordination === undefined || coordination.leases.size === 0 || isBeingReplaced) return;
     if (this.#held === undefined || this.#held.nextIndex <= applied.index) {
-      const forecast = new RenewalForecast(coordination.leases, applied.leaseMs, this.#state.splits);
+      const forecast = new RenewalForecast(coordination.leases, applied.leaseMs, (request) =>
+        this.#state.hasKeysOf(request),
+      );
       this.#held = { forecast, nextIndex: applied.index, unanswered: new Set() };
     }
     const held = this.#held;

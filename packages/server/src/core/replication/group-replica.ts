@@ -138,11 +138,6 @@ export class GroupReplica {
     return this.view.applied !== undefined;
   }
 
-  /** The number of splits that the applied state has passed. @internal */
-  get splits(): number {
-    return this.applied.splits;
-  }
-
   get healthy(): boolean {
     return this.core.healthy;
   }

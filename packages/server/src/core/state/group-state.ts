@@ -7,8 +7,19 @@
  * Invariants: reads see every applied command; a flush writes a prefix of the applied entries, and their count, in one
  * transaction; log time never goes back; a command is executed only under the splits by which it was routed.
  */
-import type { Answer, CommandOutcome, GroupId, GroupReply, Metrics, Query, Settings, Version } from '@kvorum/common';
+import type {
+  Answer,
+  CommandOutcome,
+  GroupId,
+  GroupReply,
+  Metrics,
+  Problem,
+  Query,
+  Settings,
+  Version,
+} from '@kvorum/common';
 import { CommandCursor, OtherFormat } from '@kvorum/common';
+import type { Routed } from '@kvorum/common/internal';
 import { encodeAll, hasRule, isStrictMode } from '@kvorum/common/internal';
 import { chainCodec, ZERO_BALLOT } from '@kvorum/consensus';
 import { mark } from '../support/marks.ts';
@@ -26,7 +37,7 @@ import { KeyValueMachine } from './key-value-machine.ts';
 import { EntryContext } from './entry-context.ts';
 import { Invariants } from './invariants.ts';
 import { lostTimeRecord } from './lost-time.ts';
-import { hasNotSplitYet, hasSplitSince, isExemptFromSplits } from './splits/other-splits.ts';
+import { isExemptFromSplits, problemOfOtherSplits } from './splits/other-splits.ts';
 import { ReadProbe } from './read-probe.ts';
 import { notAdmitted, Sessions } from './sessions.ts';
 import type { GroupStorage, RecordKind } from './side-records.ts';
@@ -189,6 +200,16 @@ export class GroupState {
   /** Whether the last entry has changed the splits. The state must then be flushed and reloaded. @internal */
   get awaitsReload(): boolean {
     return this.#awaitsReload;
+  }
+
+  /** The problem of a request that fails `hasKeysOf`. @internal */
+  routingProblem({ splits = 0 }: Routed): Problem {
+    return problemOfOtherSplits(this.group, splits, this.#splits);
+  }
+
+  /** Whether the request was routed to the keys that the group has now. @internal */
+  hasKeysOf({ splits = 0 }: Routed): boolean {
+    return splits === this.#splits;
   }
 
   /** The entry's cut, if it takes effect now: it is the group's next cut, and finds no intent. @internal */
@@ -389,7 +410,7 @@ export class GroupState {
   #execute(command: CommandCursor, revision: Version, splits: number): Execution {
     if (splits === this.#splits || isExemptFromSplits(command.type))
       return this.machine.apply(command, revision, this.#context);
-    return { type: 'not-executed', ...(splits < this.#splits ? hasSplitSince : hasNotSplitYet)(this.group) };
+    return { type: 'not-executed', ...problemOfOtherSplits(this.group, splits, this.#splits) };
   }
 
   #checkRemembered(session: number, sequence: number): void {

@@ -60,7 +60,7 @@ it('a command that is logged before its cut is not executed', () => {
 it('a renewal is foreseen only under the splits of the state, and not beyond a cut', () => {
   const rig = new Rig();
   rig.run(grant(1));
-  const forecast = new RenewalForecast(rig.state.coordination.leases, 0, 1);
+  const forecast = new RenewalForecast(rig.state.coordination.leases, 0, ({ splits }) => splits === 1);
   const renewal = (splits: number) => forecast.read(entryOf({ ...execute([renew(1)]), splits }))?.type;
   expect([0, 1, 2].map(renewal)).toEqual([undefined, 'renewed', undefined]);
   forecast.read(entryOf(cut));

@@ -7,11 +7,10 @@
  */
 import type { Clock, Layout, Logger, NodeId, Settings } from '@kvorum/common';
 import { METADATA_GROUP, nodeName } from '@kvorum/common';
-import { newcomersOf, plannedCountsOf } from '@kvorum/common/internal';
+import { newcomersOf } from '@kvorum/common/internal';
 import type { CoordinatorView } from '../../layout/coordinate.ts';
 import { coordinate } from '../../layout/coordinate.ts';
-import { cancelChange, rollBack } from '../../layout/roll-back.ts';
-import { dueSplitStep, hasCommittedSplit, hostsPartition, lacksSpace, pinnedGroups } from '../../layout/split.ts';
+import { rollBack } from '../../layout/roll-back.ts';
 import type { Member } from '../membership/member.ts';
 import type { Arrivals } from './arrivals.ts';
 import type { Planning } from './planning.ts';
@@ -82,7 +81,8 @@ export class Coordinator {
     // A new layout would also outdate the plan that an operator's change is waiting for.
     if (this.#isProposing || this.#planning.isBusy) return;
     const { layout } = this.#groups;
-    const rolledBack = this.#cancelSplitIfShort(layout) ?? this.#rollBackIfFull(layout);
+    const full = [...this.#fullMs.keys()].filter((node) => this.isFull(node));
+    const rolledBack = this.#observations.splitReports.cancelIfShort(layout, full) ?? this.#rollBackIfFull(layout);
     if (rolledBack === undefined) this.#coordinate(layout, this.#msSince(this.#leadingSinceMs));
     else this.#propose(rolledBack);
   }
@@ -113,7 +113,7 @@ export class Coordinator {
     const dead = mayJudge ? down.filter((id) => witnesses.silentForMs(id) >= timings.deadAfterMs) : [];
     const lost = mayJudge ? down.filter((id) => witnesses.silentForMs(id) >= timings.lostAfterMs) : [];
     const spares = mayJudge ? this.#observations.spares.waiting(layout) : [];
-    const split = this.#viewOfSplit(layout);
+    const split = this.#observations.splitReports.viewUnder(layout, (node) => this.#groups.answers(node));
 
     const input = [
       layout.epoch,
@@ -145,22 +145,6 @@ export class Coordinator {
         this.#warnOfUnhealed(layout, dead);
       },
     );
-  }
-
-  #viewOfSplit(layout: Layout): Pick<CoordinatorView, 'splitStep' | 'pinned'> {
-    if (layout.goal?.partitions === undefined) return {};
-    const reports = this.#observations.splitReports.viewUnder(layout, (node) => this.#groups.answers(node));
-    const pinned = hasCommittedSplit(layout) ? pinnedGroups(layout, reports) : [];
-    return { splitStep: dueSplitStep(layout, reports), pinned };
-  }
-
-  #cancelSplitIfShort(layout: Layout): Layout | undefined {
-    if (plannedCountsOf(layout) === undefined) return undefined;
-    const full = [...this.#fullMs.keys()].filter((node) => this.isFull(node) && hostsPartition(layout, node));
-    const [node] = [...this.#observations.splitReports.shortOfDiskUnder(layout), ...full];
-    return node === undefined
-      ? undefined
-      : cancelChange(layout, `the split was cancelled without loss: ${lacksSpace(node)}`);
   }
 
   #rollBackIfFull(layout: Layout): Layout | undefined {

@@ -8,7 +8,10 @@
 import type { GroupId, Layout, NodeId } from '@kvorum/common';
 import { METADATA_GROUP } from '@kvorum/common';
 import { plannedCountsOf, splitsOf } from '@kvorum/common/internal';
+import type { CoordinatorView } from '../../layout/coordinate.ts';
+import { cancelChange } from '../../layout/roll-back.ts';
 import type { SplitView } from '../../layout/split.ts';
+import { dueSplitStep, hasCommittedSplit, hostsPartition, lacksSpace, pinnedGroups } from '../../layout/split.ts';
 import type { PeerMessageOf } from '../../messages/peer-protocol.ts';
 import type { GroupReplica } from '../../replication/group-replica.ts';
 import { restoreMarkerOf } from '../../state/key-value/restore-table.ts';
@@ -47,12 +50,24 @@ export class SplitReports {
     this.#latest.set(from, report);
   }
 
-  /** The nodes that have dropped their shadows for lack of disk space. */
-  shortOfDiskUnder(layout: Layout): NodeId[] {
-    return this.#under(layout).flatMap(([node, { isShortOfDisk }]) => (isShortOfDisk ? node : []));
+  /** Cancels the split in preparation if a node has dropped its shadows for lack of disk space, or is `full`. */
+  cancelIfShort(layout: Layout, full: readonly NodeId[]): Layout | undefined {
+    if (plannedCountsOf(layout) === undefined) return undefined;
+    const short = this.#under(layout).flatMap(([node, { isShortOfDisk }]) => (isShortOfDisk ? node : []));
+    const node = short[0] ?? full.find((each) => hostsPartition(layout, each));
+    if (node === undefined) return undefined;
+    return cancelChange(layout, `the split was cancelled without loss: ${lacksSpace(node)}`);
   }
 
-  viewUnder(layout: Layout, isLive: (node: NodeId) => boolean): SplitView {
+  /** What the reports allow the coordinator to do. */
+  viewUnder(layout: Layout, isLive: (node: NodeId) => boolean): Pick<CoordinatorView, 'splitStep' | 'pinned'> {
+    if (layout.goal?.partitions === undefined) return {};
+    const view = this.#reportedUnder(layout, isLive);
+    const pinned = hasCommittedSplit(layout) ? pinnedGroups(layout, view) : [];
+    return { splitStep: dueSplitStep(layout, view), pinned };
+  }
+
+  #reportedUnder(layout: Layout, isLive: (node: NodeId) => boolean): SplitView {
     const current = this.#under(layout);
     const ready = new Map(current.map(([node, report]) => [node, new Set(report.ready)]));
     const led = new Set<GroupId>(current.flatMap(([, report]) => report.led));

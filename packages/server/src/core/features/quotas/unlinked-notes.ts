@@ -8,7 +8,7 @@
  */
 import type { GroupId, GroupReply, Layout } from '@kvorum/common';
 import { groupOfKey, mapKeyToBytes, METADATA_GROUP } from '@kvorum/common';
-import { splitsOf, UNLINKED_NOTES } from '@kvorum/common/internal';
+import { addressOf, UNLINKED_NOTES } from '@kvorum/common/internal';
 import { nodeRequest, soleOutcome } from '../../messages/sole-command.ts';
 import type { QuotaGuard } from './quota-guard.ts';
 import type { FeatureHost } from '../feature-host.ts';
@@ -74,7 +74,8 @@ export class UnlinkedNotes {
       if (soleOutcome(answer).type !== 'committed') this.#keep(note);
     };
     this.#inFlight += 1;
-    const request = nodeRequest(note.group, { type: 'atomic', key, checks: [], operations }, 0, splitsOf(layout));
+    const address = addressOf(layout, note.group);
+    const request = nodeRequest(note.group, { type: 'atomic', key, checks: [], operations }, 0, address);
     this.#host.sendToLeader(request, { reply });
   }
 }

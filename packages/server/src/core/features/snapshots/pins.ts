@@ -38,7 +38,7 @@ interface Pin {
   readonly id: number;
   readonly coordinator: NodeId;
   readonly barrier: number;
-  readonly splits: number;
+  readonly request: PauseRequest;
   readonly parts: ReadonlyMap<GroupId, Part>;
   phase: 'draining' | 'pinned' | 'confirming' | 'confirmed';
   ageRounds: number;
@@ -116,13 +116,14 @@ export class Pins {
   }
 
   /** Rule 1. */
-  #begin(coordinator: NodeId, { step, barrier, groups, splits = 0 }: PauseRequest): void {
+  #begin(coordinator: NodeId, request: PauseRequest): void {
+    const { step, barrier, groups } = request;
     const parts = new Map<GroupId, Part>();
     const pin: Pin = {
       id: this.#host.nextId(),
       coordinator,
       barrier,
-      splits,
+      request,
       parts,
       phase: 'draining',
       ageRounds: 0,
@@ -161,7 +162,7 @@ export class Pins {
     for (const group of groups) {
       const part = pin.parts.get(group) as Part;
       part.view ??= this.#viewOf(part);
-      if (part.view !== undefined && part.replica.splits !== pin.splits)
+      if (part.view !== undefined && !part.replica.applied.hasKeysOf(pin.request))
         return this.#refuse(pin, 'unavailable', `is splitting group ${group}`);
     }
     const parts = [...pin.parts.values()];

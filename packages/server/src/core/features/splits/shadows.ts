@@ -90,7 +90,7 @@ export class Shadows {
     const layout = this.#host.layout();
     const planned = plannedCountsOf(layout);
     const counts = planned ?? countsOf(layout);
-    const behind = this.#dataReplicas().filter((replica) => replica.splits < counts.length - 1);
+    const behind = this.#dataReplicas().filter((replica) => replica.applied.splits < counts.length - 1);
     if (planned === undefined && behind.length === 0) return undefined;
     const isReady = behind.every(({ group }) => this.isReady(group, counts));
     const copiedBytes = behind.reduce((sum, { group }) => sum + (this.#progressOf(group)?.copiedBytes ?? 0), 0);
@@ -240,7 +240,7 @@ export class Shadows {
     const layout = this.#host.layout();
     const planned = plannedCountsOf(layout);
     const counts = planned ?? countsOf(layout);
-    const { splits } = replica;
+    const { splits } = replica.applied;
     // A child that is still empty has not even passed the split that made it.
     if (splits >= counts.length - 1 || replica.group > (counts[splits] as number)) return undefined;
     const isInPreparation = planned !== undefined && splits === planned.length - 2;

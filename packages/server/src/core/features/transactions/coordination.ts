@@ -51,7 +51,7 @@ import type {
   TransactionOutcome,
   Verdict,
 } from '@kvorum/common/internal';
-import { extended, layoutAfter, NARROW, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
+import { extended, layoutOfRequest, NARROW, RESERVED_KEYS_MAX } from '@kvorum/common/internal';
 import { mark } from '../../support/marks.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { nodeRequest, soleOutcome } from '../../messages/sole-command.ts';
@@ -118,7 +118,7 @@ export class Coordination {
   ) {
     this.#dependencies = dependencies;
     this.#transaction = transaction;
-    const layout = layoutAfter(dependencies.host.layout(), transaction.request.splits ?? 0);
+    const layout = layoutOfRequest(dependencies.host.layout(), transaction.request);
     this.#branches = divide(layout, home.group, transaction.command);
     this.#home = home;
     this.#done = done;
@@ -210,10 +210,10 @@ export class Coordination {
   /** A prepare is never sent again. If its reply is lost, the participant resolves the intent. */
   #prepare(branch: Branch, ageMs: number | undefined, done: (problem?: Problem) => void): void {
     const { group, checks, operations } = branch;
-    const { after, splits } = this.#transaction.request;
+    const origin = this.#transaction.request;
     // A prepare that names a reservation waits for none.
     const hasIntents = this.#votes.size > 0;
-    const reservation = hasIntents ? this.#reservation() : this.#transaction.request.reservation;
+    const reservation = hasIntents ? this.#reservation() : origin.reservation;
     const { key } = this.#transaction.command;
     const home = this.#home.group;
     const command = {
@@ -226,9 +226,9 @@ export class Coordination {
       checks,
       operations,
     } as const;
-    const plain = nodeRequest(group, command, after, splits);
+    const plain = nodeRequest(group, command, origin.after, origin);
     const request = reservation === undefined ? plain : extended(plain, { reservation });
-    this.#dependencies.host.sendToLeader(onBehalfOf(this.#transaction.request, request), {
+    this.#dependencies.host.sendToLeader(onBehalfOf(origin, request), {
       reply: (reply) => {
         const vote = voteIn(soleOutcome(reply), branch);
         if ('code' in vote) return done(vote);
@@ -246,7 +246,7 @@ export class Coordination {
     const votes = others.map((branch) => this.#votes.get(branch.group) as Vote);
     const intents = votes.map(({ intent }) => intent);
     if (this.#kind === 'netted' && intentUses === undefined)
-      return askIntentUses(host, intents, this.#transaction.request.splits, (uses) =>
+      return askIntentUses(host, intents, this.#transaction.request, (uses) =>
         'code' in uses ? this.#abort(uses) : this.#decide(uses),
       );
     const outcome = mergeOutcomes(
@@ -335,7 +335,7 @@ export class Coordination {
       // A branch may have more keys than a reservation. Its writes come last, and are the likeliest to conflict.
       const keys = keysOf(branch).slice(-RESERVED_KEYS_MAX);
       const command = { type: 'reserve', key: keys[0] as Uint8Array, reads: [], writes: keys } as const;
-      this.#dependencies.host.sendToLeader(extended(nodeRequest(branch.group, command, 0, request.splits), sender), {
+      this.#dependencies.host.sendToLeader(extended(nodeRequest(branch.group, command, 0, request), sender), {
         reply: () => {
           left -= 1;
           if (left === 0) this.attempt();

@@ -30,7 +30,7 @@
 import type { CommandResult, ExecuteRequest, GroupId, GroupReply, Problem, Served, Version } from '@kvorum/common';
 import { encodeCommands, groupOfKey, NO_KEY, TRANSACTION_PARTITIONS_MAX } from '@kvorum/common';
 import type { EndPartsCommand, GroupUse, IntentId, PartCommand } from '@kvorum/common/internal';
-import { isSlackCheck, layoutAfter, showSize, splitsOf, TRANSACTION_PARTS_MAX } from '@kvorum/common/internal';
+import { isSlackCheck, layoutOfRequest, showSize, splitsOf, TRANSACTION_PARTS_MAX } from '@kvorum/common/internal';
 import { mark } from '../../support/marks.ts';
 import type { GroupReplica, Waiter } from '../../replication/group-replica.ts';
 import { nodeRequest, soleCommand, soleOutcome } from '../../messages/sole-command.ts';
@@ -145,7 +145,7 @@ export class LargeCoordination {
   #prepare(request: ExecuteRequest, part: PartCommand): void {
     const { host, finisher } = this.#dependencies;
     const { key, number, checks, operations } = part;
-    const group = groupOfKey(layoutAfter(host.layout(), this.#splits), key);
+    const group = groupOfKey(layoutOfRequest(host.layout(), request), key);
     const bytes = this.#bytes + request.commands.weight + STEP_BYTES * (checks.length + operations.length);
     const limit = this.#limitExceededBy(group, bytes);
     if (limit !== undefined) return this.#abort(limitRefusal('request-size', `the transaction exceeds ${limit}`));
@@ -175,7 +175,7 @@ export class LargeCoordination {
       });
     };
     const onLateReply = lateVoteHandler(finisher, group);
-    const prepare = nodeRequest(group, command, request.after, request.splits);
+    const prepare = nodeRequest(group, command, request.after, request);
     host.sendToLeader(onBehalfOf(request, prepare), { reply, onLateReply });
   }
 
@@ -194,7 +194,7 @@ export class LargeCoordination {
     const { host } = this.#dependencies;
     if (!this.#owners.areKnown) return this.#fail(NO_OWNER);
     if (host.layout().quotas === undefined) return this.#decide(request, undefined);
-    askIntentUses(host, this.#intents, request.splits, (uses) =>
+    askIntentUses(host, this.#intents, request, (uses) =>
       'code' in uses ? this.#fail(uses) : this.#decide(request, uses),
     );
   }

@@ -3,18 +3,19 @@
  */
 import type { GroupReply, Layout, Limits, WatchRequest, WatchTarget } from '@kvorum/common';
 import { groupOfKey, METADATA_GROUP, NO_KEY } from '@kvorum/common';
-import { keyValueProblem, layoutAfter } from '@kvorum/common/internal';
+import { keyValueProblem, layoutOfRequest } from '@kvorum/common/internal';
 import type { ProtocolTable } from '../../replication/replication-protocol.ts';
 import { protocolOf } from '../../replication/replication-protocol.ts';
 import { refusal, refusalOf, wrongGroup } from '../../messages/replies.ts';
 
 /** Returns the refusal of an invalid request, or undefined for a valid one. */
 export function checkWatch(
-  { target, groups, splits = 0 }: WatchRequest,
+  request: WatchRequest,
   layout: Layout,
   protocols: ProtocolTable,
   limits: Limits,
 ): GroupReply | undefined {
+  const { target, groups } = request;
   const protocol = protocolOf(layout);
   // Only the state machine that has locks reports its changes.
   if (protocols.get(protocol)?.traits.operations.has('lock') !== true) {
@@ -29,7 +30,7 @@ export function checkWatch(
     return refusal('bad-request', 'a watch must name at least one group, and no group twice');
   }
   const key = routingKeyOf(target);
-  const routed = layoutAfter(layout, splits);
+  const routed = layoutOfRequest(layout, request);
   for (const { group } of groups) {
     if (group === METADATA_GROUP) return refusal('bad-request', 'group 0 holds the layout, not keys');
     if (group >= routed.groups.length) return wrongGroup(layout, `there is no group ${group}`);

@@ -145,9 +145,8 @@ export class WatchHub implements WatchOwner {
       // A reply may find that the connection is not being read, and close it.
       if (responder.isAbandoned()) return;
       const group = this.#isMember(id) ? this.#groups.get(id) : undefined;
-      if (group === undefined) watch.end(id, this.#whyNotServed(id));
-      else if (group.splits > watch.splits) watch.end(id, { type: 'moved', epoch: this.#host.layout().epoch });
-      else if (group.splits < watch.splits) watch.end(id, { type: 'unavailable' });
+      const misrouted = group?.endOfMisrouted(watch, this.#host.layout().epoch);
+      if (group === undefined || misrouted !== undefined) watch.end(id, misrouted ?? this.#whyNotServed(id));
       else {
         // The replica must apply what it has deferred.
         if (!group.isWatched) this.#host.loop.wake(id);

@@ -64,10 +64,6 @@ export class WatchedGroup implements SubscribedGroup {
     this.#applied = applied;
   }
 
-  get splits(): number {
-    return this.#applied.splits;
-  }
-
   get history(): HistoryView | undefined {
     return this.#applied.coordination?.history.view;
   }
@@ -141,10 +137,16 @@ export class WatchedGroup implements SubscribedGroup {
     }
   }
 
+  /** Why a new watch must end at once, if it was routed under other splits than the replica's. */
+  endOfMisrouted(watch: Watch, epoch: number): WatchEnd | undefined {
+    if (watch.splits === this.#applied.splits) return undefined;
+    return watch.splits < this.#applied.splits ? { type: 'moved', epoch } : { type: 'unavailable' };
+  }
+
   /** Ends the watches from before a cut, which would miss the changes of the children. They are the oldest. */
   endOutdated(epoch: number): void {
     for (const watch of this.#watches) {
-      if (watch.splits === this.splits) return;
+      if (watch.splits === this.#applied.splits) return;
       mark('split-watch-ended');
       watch.end(this.id, { type: 'moved', epoch });
     }

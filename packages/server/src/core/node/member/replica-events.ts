@@ -81,7 +81,7 @@ export class ReplicaEvents {
       case 'snapshot-needed':
         // A transfer that cannot be written would only pin the sender's tables and logs. The leader offers it again.
         if (this.#ports.logStorage.isFull) return;
-        if (this.#isHeldUpBySplit(group)) return;
+        if (this.#handlers.set.isHeldUp(group, receiver)) return;
         if (receiver.fetch(group, event.from, event.atLeast)) eventLog.tell(group, event);
         return;
     }
@@ -95,12 +95,6 @@ export class ReplicaEvents {
     receiver.forget(group);
     eventLog.forget(group);
     features.onReplicaClosed(group);
-  }
-
-  #isHeldUpBySplit(group: GroupId): boolean {
-    const { set, receiver } = this.#handlers;
-    const replica = set.replicas.get(group);
-    return replica !== undefined && set.heirs.isHeldUp(replica, receiver);
   }
 
   #onLearnerDone(group: GroupId): void {

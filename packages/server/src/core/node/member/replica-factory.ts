@@ -138,6 +138,6 @@ export class ReplicaFactory {
   /** The number of groups that share the history's budget: the count at the replica's latest cut. */
   #countOf(group: GroupId): number {
     const { formerCounts, groups } = this.#host.layout();
-    return formerCounts?.[this.#host.replicas.get(group)?.splits ?? 0] ?? groups.length - 1;
+    return formerCounts?.[this.#host.replicas.get(group)?.applied.splits ?? 0] ?? groups.length - 1;
   }
 }

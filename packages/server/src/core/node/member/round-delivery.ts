@@ -47,7 +47,7 @@ export class RoundDelivery {
         answers = new Map([...answers].filter(([member]) => member !== unwanted));
       // An elected replica that needs a snapshot or shadows would block its group until it has them, so it lets another
       // member start an election.
-      const lacksState = receiver.isAwaited(group) || set.heirs.isHeldUp(replica, receiver);
+      const lacksState = receiver.isAwaited(group) || set.isHeldUp(group, receiver);
       const isUnfit = (disk.isBlocked && !disk.leadsReadOnly(replica)) || lacksState;
       replica.onHeartbeatRound(answers, isUnfit, nowMs, delayed, unwanted);
     }

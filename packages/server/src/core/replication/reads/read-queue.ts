@@ -21,7 +21,6 @@ import { readerOfNode } from '../../messages/reader-id.ts';
 import type { ReplySink } from '../../messages/replies.ts';
 import { refusal, refusalOf } from '../../messages/replies.ts';
 import type { GroupState } from '../../state/group-state.ts';
-import { hasNotSplitYet, hasSplitSince } from '../../state/splits/other-splits.ts';
 import { mayReadInRestore, RESTORE_UNFINISHED } from '../../state/restore-gate.ts';
 import type { LogTime, QueryTime } from '../../state/state-machine.ts';
 import { COLD, isWarm } from '../../storage/cold-read.ts';
@@ -313,7 +312,7 @@ export class ReadQueue {
     if (request === undefined || !('query' in request)) this.#finish(read);
     else if (budget?.hasRoom() === false) this.#finish(read, OVER_BUDGET);
     else if (this.#state.isBeingReplaced) this.#displacedReads.push(read);
-    else if ((request.splits ?? 0) !== this.#state.splits) this.#finish(read, this.#refusalOfOtherSplits(request));
+    else if (!this.#state.hasKeysOf(request)) this.#finish(read, this.#refusalOfMisrouted(request));
     else {
       const now = this.#timeFor(read);
       const reply = prefetcher.read(() => this.#replyTo(request.query, this.#sink.served(), now));
@@ -352,16 +351,16 @@ export class ReadQueue {
   /** Returns undefined where a first page would wait or be refused. */
   #laterPage(read: Read, request: ReadRequest): ReadReply | undefined {
     if (this.#seat.awaited(read.ticket) === undefined || this.#state.isBeingReplaced) return undefined;
-    if ((request.splits ?? 0) !== this.#state.splits) return undefined;
+    if (!this.#state.hasKeysOf(request)) return undefined;
     const now = this.#timeFor(read);
     const page = this.#replyTo(request.query, this.#sink.served(), now);
     return now.needsTick === true || this.#blockedReply(request, page) !== undefined ? undefined : page;
   }
 
-  /** Another member may have made the cut that a local read needs. */
-  #refusalOfOtherSplits({ type, group, splits = 0 }: GroupRequest): GroupReply {
-    const problem = splits < this.#state.splits ? hasSplitSince(group) : hasNotSplitYet(group);
-    return problem.code === 'busy' && type === 'local-read'
+  /** A local read need not wait for this replica, because another member may be further. */
+  #refusalOfMisrouted(request: GroupRequest): GroupReply {
+    const problem = this.#state.routingProblem(request);
+    return problem.code === 'busy' && request.type === 'local-read'
       ? refusal('unavailable', problem.message)
       : refusalOf(problem);
   }

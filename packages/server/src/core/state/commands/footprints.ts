@@ -1,6 +1,6 @@
 /**
- * What a command touches besides its own effect: the locks that it needs, the stored records that it reads, and the keys
- * and leases that must expire before it. Stateless.
+ * What a command touches besides its own effect: the locks that it needs, the stored records that it reads, and the
+ * keys and leases that must expire before it. Stateless.
  */
 import { bytesToMapKey } from '@kvorum/common';
 import type { Locks } from '../intents/lock-set.ts';

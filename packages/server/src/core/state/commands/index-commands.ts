@@ -71,8 +71,8 @@ export function passesIndexCheck({ indexes, restore }: Keyspace, check: IndexChe
   const index = indexes.registrationOf(check.marker);
   if (index === undefined) return false;
   if (check.type === 'index') {
-    const { since = index.since, splits = indexes.splits } = check;
-    const isSame = since === index.since && splits === indexes.splits;
+    const { since = index.since } = check;
+    const isSame = since === index.since && indexes.hasKeysOf(check);
     return index.isVerified && isSame && index.newestMark <= (check.settled ?? Infinity);
   }
   if (check.type === 'unlisted') return !indexes.listOf(index, check.key).some((each) => equalBytes(each, check.entry));

@@ -95,7 +95,7 @@ export class HistoryTable implements Table {
 
   /** The group that has the change's key now. It is another one if a split has moved the key. */
   groupOf(change: SegmentCursor): GroupId {
-    return this.placement === undefined ? this.group : change.heirIn(this.placement);
+    return this.placement?.heirOf(change.key) ?? this.group;
   }
 
   hasMoved(change: SegmentCursor): boolean {

@@ -26,7 +26,6 @@ import { decodeStored } from '../../storage/storage-ports.ts';
 import type { Lifetime } from '../key-value/key-record.ts';
 import type { RecordKind } from '../side-records.ts';
 import { numberToName, SIDE_RECORD, sideKinds } from '../side-records.ts';
-import type { Placement } from '../splits/division.ts';
 
 export const PUT = pastKinds.indexOf('put');
 export const DELETE = pastKinds.indexOf('delete');
@@ -250,10 +249,6 @@ export class SegmentCursor {
 
   isIn(range: KeyRange): boolean {
     return isVisibleIn(range, this.#bytes, this.#keyStart, this.#keyEnd);
-  }
-
-  heirIn(placement: Placement): GroupId {
-    return placement.heirOf(this.#bytes, this.#keyStart, this.#keyEnd);
   }
 
   /** Erases the value and the previous value in a copy of the segment. No change moves, so positions stay valid. */

@@ -6,7 +6,7 @@
  */
 import type { Version } from '@kvorum/common';
 import { bytesToMapKey, equalBytes } from '@kvorum/common';
-import type { IndexMark } from '@kvorum/common/internal';
+import type { IndexMark, Routed } from '@kvorum/common/internal';
 import type { Flush } from '../../storage/record-span.ts';
 import type { StateRecord } from '../../storage/storage-ports.ts';
 import type { RecordCache } from '../key-value/record-cache.ts';
@@ -34,17 +34,22 @@ const CLEANED_RECORDS_MAX = 1000;
 
 export class IndexTable implements Table, IndexReader {
   /** The number of splits that the group has passed. */
-  readonly splits: number;
+  readonly #splits: number;
   readonly #registrations: RegistrationTable;
   readonly #records: IndexRecords;
   readonly #backlog = { marks: 0, orphans: 0 };
   #changes = 0;
 
   constructor(place: GroupStorage, cache: RecordCache) {
-    this.splits = storedSplits(place);
+    this.#splits = storedSplits(place);
     this.#registrations = new RegistrationTable(place);
     this.#records = IndexRecords.load(place, cache);
     for (const registration of this.registrations) this.#addToBacklog(registration, 1);
+  }
+
+  /** Whether the group has the same keys as when the client planned the check. A check may leave that open. */
+  hasKeysOf({ splits = this.#splits }: Routed): boolean {
+    return splits === this.#splits;
   }
 
   get size(): number {

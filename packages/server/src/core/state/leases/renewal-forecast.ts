@@ -23,7 +23,7 @@ export const FORECAST_KEY_BYTES_MAX = 2048;
 
 export class RenewalForecast {
   readonly #leases: Pick<LeaseTable, 'get'>;
-  readonly #splits: number;
+  readonly #hasKeysOf: (request: Execute) => boolean;
   #leaseMs: number;
   /** The deadlines that the foreseen renewals have set. */
   readonly #deadlines = new Map<LeaseId, number>();
@@ -33,9 +33,9 @@ export class RenewalForecast {
   #mayAllHaveEnded = false;
 
   /** Starts from an applied state, which may go on to apply the entries that were read. */
-  constructor(leases: Pick<LeaseTable, 'get'>, leaseMs: number, splits = 0) {
+  constructor(leases: Pick<LeaseTable, 'get'>, leaseMs: number, hasKeysOf: (request: Execute) => boolean) {
     this.#leases = leases;
-    this.#splits = splits;
+    this.#hasKeysOf = hasKeysOf;
     this.#leaseMs = leaseMs;
   }
 
@@ -52,7 +52,7 @@ export class RenewalForecast {
   }
 
   #renew(request: Execute): CommandResult | undefined {
-    if ((request.splits ?? 0) !== this.#splits) return undefined;
+    if (!this.#hasKeysOf(request)) return undefined;
     const ids = leasesRenewedBy(request);
     if (!ids.every((id) => this.#isCertain(id))) return undefined;
     const found = ids.map((id) => this.#leases.get(id));

@@ -11,8 +11,13 @@ export function isExemptFromSplits(type: OperationType | undefined): boolean {
   return EXEMPT.has(type);
 }
 
+/** The problem of a request with these `splits`, at a group that has made its `own`. They must differ. */
+export function problemOfOtherSplits(group: GroupId, splits: number, own: number): Problem {
+  return splits < own ? hasSplitSince(group) : hasNotSplitYet(group);
+}
+
 /** The group has split since. Its splits never fall, so it will not serve such a request later either. */
-export function hasSplitSince(group: GroupId): Problem {
+function hasSplitSince(group: GroupId): Problem {
   mark('split-request-outdated');
   return { code: 'wrong-group', message: `group ${group} has split since the request was routed` };
 }

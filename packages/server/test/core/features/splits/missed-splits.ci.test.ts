@@ -18,8 +18,8 @@ it.each([1, 3])('a cluster of %i divides its keys, and its children soon have le
 });
 
 it.each([
-  ['has applied the cut', (replica) => replica.splits === 1],
-  ['has stored the cut', (replica) => replica.splits === 1 && !replica.applied.hasUnflushed],
+  ['has applied the cut', (replica) => replica.applied.splits === 1],
+  ['has stored the cut', (replica) => replica.applied.splits === 1 && !replica.applied.hasUnflushed],
 ])('all nodes crash when the leader %s', (_when, isTime) => {
   const cluster = new SplittingCluster();
   const leader = cluster.leaderOf(1);
@@ -91,8 +91,8 @@ describe('a parent that needs a snapshot during a split', () => {
     const witness = cluster.running.find((node) => node !== leader);
     cluster.beginSplit(2);
     cluster.awaitCommit(2);
-    nodes.until(() => cluster.replica(leader, 1).splits === 1);
-    expect(cluster.replica(witness, 1).splits).toBe(0);
+    nodes.until(() => cluster.replica(leader, 1).applied.splits === 1);
+    expect(cluster.replica(witness, 1).applied.splits).toBe(0);
     nodes.isolate(witness);
     nodes.kill(witness);
     expectMark('split-parent-overtaken');
@@ -103,8 +103,8 @@ describe('a parent that needs a snapshot during a split', () => {
 
   it('gets it after the children', () => {
     const { cluster, late } = overtaken();
-    cluster.nodes.until(() => cluster.replica(late, 1).splits === 1);
-    expect(cluster.replica(late, 2).splits).toBe(1);
+    cluster.nodes.until(() => cluster.replica(late, 1).applied.splits === 1);
+    expect(cluster.replica(late, 2).applied.splits).toBe(1);
     cluster.expectDivided();
   });
 

@@ -197,8 +197,8 @@ it('a cut ends the reservations of the parent', () => {
   cluster.beginSplit(2);
   cluster.awaitCommit(2);
   expect(soleOutcome(ask(7)())).toMatchObject({ state: 'granted' });
-  expect([leader.splits, leader.reservations.isEmpty]).toEqual([0, false]);
-  cluster.nodes.until(() => leader.splits === 1 && !leader.applied.isBeingReplaced);
+  expect([leader.applied.splits, leader.reservations.isEmpty]).toEqual([0, false]);
+  cluster.nodes.until(() => leader.applied.splits === 1 && !leader.applied.isBeingReplaced);
   expect([leader.serves, leader.reservations.isEmpty]).toEqual([true, true]);
   expect(ask(7)()).toMatchObject(NEVER_RAN);
   expect(leader.reservations.isEmpty).toBe(true);

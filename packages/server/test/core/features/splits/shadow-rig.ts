@@ -120,14 +120,11 @@ export class ShadowRig {
     this.state = new ScriptedState();
     this.state.onCut = () => (this.splits += 1);
     const { clock, storage, replicas, logger, logStorage } = this;
-    const splitsOf = () => this.splits;
+    Object.defineProperty(this.state, 'splits', { get: () => this.splits });
     replicas.set(PARENT, {
       group: PARENT,
       applied: Object.assign(this.state, { coordination: { history: { table: {} } } }),
       input() {},
-      get splits() {
-        return splitsOf();
-      },
     });
     const base = settingsWith({});
     const settings = { ...base, limits: { ...base.limits, flushBytes: 128, snapshotChunkBytes: 32, ...this.#limits } };

@@ -131,7 +131,7 @@ export class SplittingCluster {
     nodes.until(() =>
       places().every(([node, group]) => {
         const replica = this.replica(node, group);
-        const isCurrent = replica?.splits === this.splits && !replica.applied.isBeingReplaced;
+        const isCurrent = replica?.applied.splits === this.splits && !replica.applied.isBeingReplaced;
         return isCurrent && replica.healthy && replica.isVoter && !replica.applied.hasUnflushed;
       }),
     );

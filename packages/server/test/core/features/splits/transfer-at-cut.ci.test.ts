@@ -24,7 +24,7 @@ it.each([1, 200])('gives the receiver only the keys of each heir, if the cut com
   nodes.until(() => copiedBytes() >= bytes);
   holdCut.mockRestore();
   nodes.until(() => [1, 2].every((port) => cluster.replica(port, 2) !== undefined));
-  expect([copiedBytes() > 0, cluster.replica(3, 1)?.splits]).toEqual([true, 0]);
+  expect([copiedBytes() > 0, cluster.replica(3, 1)?.applied.splits]).toEqual([true, 0]);
   cluster.expectDivided();
 
   nodes.kill(1);

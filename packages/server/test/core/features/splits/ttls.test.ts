@@ -29,7 +29,7 @@ class TimedCluster extends SplittingCluster {
     const leader = this.leaderOf(1);
     const splits = this.splits + 1;
     this.beginSplit(count);
-    this.nodes.until(() => this.replica(leader, 1).splits === splits);
+    this.nodes.until(() => this.replica(leader, 1).applied.splits === splits);
     this.nodes.kill(follower);
   }
 
@@ -97,8 +97,8 @@ it.each([false, true])('a member that has missed two splits counts the time (sho
 });
 
 it.each([
-  ['applied', (replica) => replica.splits === 1],
-  ['stored', (replica) => replica.splits === 1 && !replica.applied.hasUnflushed],
+  ['applied', (replica) => replica.applied.splits === 1],
+  ['stored', (replica) => replica.applied.splits === 1 && !replica.applied.hasUnflushed],
 ])('a lone node that stops when it has %s the cut counts its downtime', (_when, isTime) => {
   const cluster = new TimedCluster({ nodes: 1 });
   const { commits } = cluster.nodes.server(1).stateStorage;

@@ -28,7 +28,9 @@ it('the forecast result of a lease renewal equals the result of applying its ent
     const rig = new Rig();
     rig.header = VERSION_5;
     rig.runAll([grant(1), grant(2), link(2, 2)]);
-    const forecast = new RenewalForecast(rig.state.coordination!.leases, rig.state.applied.leaseMs);
+    const forecast = new RenewalForecast(rig.state.coordination!.leases, rig.state.applied.leaseMs, (request) =>
+      rig.state.hasKeysOf(request),
+    );
     const results = entries.map((each) => forecast.read(each));
     for (const [place, { commands, elapsedMs, outageMs }] of entries.entries()) {
       const [reply] = rig.apply(commands, elapsedMs, outageMs);
