@@ -74,7 +74,9 @@ it('scripts on a collection in pages agree', async () => {
   const places = new ScriptPlaces();
   const fill = "for i = 1, 2000 do redis.call('xadd', 'x', i, 'field', ('v'):rep(100)) end";
   const createGroup = ['xgroup', 'create', 'x', 'g', '0'];
-  places.commit(await places.runInThread([['eval', fill, '0'], createGroup]));
+  // A thread ends a batch early if it has run for long, as the fill does on a busy machine.
+  places.commit(await places.runInThread([['eval', fill, '0']]));
+  places.commit(await places.runInThread([createGroup]));
   const handOvers = [];
   for (const count of ['1', '50', '2000']) {
     const read = `return redis.call('xreadgroup', 'group', 'g', 'c', 'count', ${count}, 'noack', 'streams', 'x', '>')`;

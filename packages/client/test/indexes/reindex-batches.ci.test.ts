@@ -32,15 +32,19 @@ describe('reindex', () => {
   it('builds in a few requests, reports its progress, and then only reads', async () => {
     const users = await existing('large', 1200);
     const requests = watchRequests();
-    const reports: object[] = [];
+    const reports: { records: number }[] = [];
     await users.reindex({ onProgress: (progress) => reports.push(progress) });
     expect(requests.filter((type) => type === 'atomic')).toHaveLength(3);
     expect(requests.filter((type) => type === 'get').length).toBeLessThan(5);
     expect(reports).toMatchObject([
       ...[490, 980, 1200].map((records) => ({ phase: 'checking', records, total: undefined, written: 0 })),
-      ...[490, 980].map((records) => ({ phase: 'repairing', records, total: 1200 })),
+      { phase: 'repairing', total: 1200 },
+      { phase: 'repairing', total: 1200 },
       { phase: 'repairing', records: 1200, total: 1200, written: 1200, deleted: 0 },
     ]);
+    // The batches are repaired concurrently, and end in any order.
+    const [first, second] = reports.slice(3).map(({ records }) => records);
+    expect([first, second - first, 1200 - second].sort()).toEqual([220, 490, 490]);
     expect(await registrationOf(client, users)).toEqual({ states: ['verified'], marked: [] });
 
     requests.length = 0;

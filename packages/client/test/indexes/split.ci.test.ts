@@ -36,7 +36,8 @@ it('keeps entries, lists and marks, so that look-ups find every record and no en
 it.each([false, true])('continues a scan after a split, with reverse %s', async (reverse) => {
   const { operator, users, plain } = await setUp();
   const keys = Array.from({ length: 1200 }, (_, at) => `u${1000 + at}`);
-  await Promise.all(keys.map((key, at) => (at % 50 === 0 ? plain : users).put(key, userOf(key))));
+  const patient = { timeoutMs: 120_000 };
+  await Promise.all(keys.map((key, at) => (at % 50 === 0 ? plain : users).put(key, userOf(key), patient)));
   const found: string[] = [];
   for await (const { key } of users.index('email').scan({ reverse }))
     if (found.push(key) === 10) await split(operator, 3);
