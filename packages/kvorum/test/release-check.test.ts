@@ -24,7 +24,7 @@ describe('the checks that a file affects', () => {
   const CHECKS = {
     links: 'simulations/test/docs.test.ts',
     recipes: 'packages/kvorum/test/recipes.release.test.ts',
-    tarball: 'packages/kvorum/test/install/tarball.ci.test.ts',
+    tarball: 'packages/kvorum/test/install/tarball.release.test.ts',
     proxies: 'packages/server/test/process/proxies.release.test.ts',
     named: 'packages/server/test/named.test.ts',
     chaos: 'simulations/test/chaos.test.ts',

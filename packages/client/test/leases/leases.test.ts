@@ -1,4 +1,4 @@
-/** Leases through the public API, on the in-process cluster. Timing is tested in engine.test.ts. */
+/** Leases through the public API, on the in-process cluster. Timing is tested in engine.ci.test.ts. */
 import { once } from 'node:events';
 import { KvorumError } from '@kvorum/common';
 import type { TestCluster } from '@kvorum/testing';

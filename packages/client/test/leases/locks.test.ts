@@ -1,4 +1,4 @@
-/** Locks and elections through the public API, on the in-process cluster. Timing is tested in engine.test.ts. */
+/** Locks and elections through the public API, on the in-process cluster. Timing is tested in engine.ci.test.ts. */
 import { once } from 'node:events';
 import type { TestCluster } from '@kvorum/testing';
 import { startTestCluster } from '@kvorum/testing';

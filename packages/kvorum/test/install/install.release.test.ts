@@ -1,6 +1,6 @@
 /**
  * Installs Kvorum outside the checkout in each documented way and uses it there. The git install takes the last commit;
- * the tarballs take the working tree. tarball.ci.test.ts has the other tests of the tarball.
+ * the tarballs take the working tree. tarball.release.test.ts has the other tests of the tarball.
  */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';

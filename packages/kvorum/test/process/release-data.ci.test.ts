@@ -1,6 +1,6 @@
 /**
  * Real servers open what each release stored, with one cluster for each fixture. CI opens the directories of the last
- * release. raise.ci.test.ts has those of 0.1.
+ * release. raise.release.test.ts has those of 0.1.
  */
 import { readFileSync } from 'node:fs';
 import { Queue } from 'bullmq';

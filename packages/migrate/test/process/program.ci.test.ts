@@ -1,4 +1,4 @@
-/** `kvorum migrate` on the data of release 0.0. migrate.ci.test.ts has the damaged and the incomplete directories. */
+/** `kvorum migrate` on the data of release 0.0. migrate.release.test.ts has damaged and incomplete directories. */
 import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { startTestCluster } from '@kvorum/testing';

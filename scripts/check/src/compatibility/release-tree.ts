@@ -43,7 +43,8 @@ export function writeReleaseTree(commit: string, root: string): ReleaseTree {
     rmSync(path.join(root, file), { recursive: true, force: true });
     if (existsSync(file)) symlinkSync(path.resolve(file), path.join(root, file));
   }
-  const diff = execFileSync('git', ['diff', '--name-only', '--no-renames', '--diff-filter=a', '-z', commit]);
+  // A test that has only moved, as to another tier, is unchanged.
+  const diff = execFileSync('git', ['diff', '--name-only', '-M100%', '--diff-filter=ar', '-z', commit]);
   const isLinked = (file: string): boolean => linked.some((link) => `${file}/`.startsWith(`${link}/`));
   const changed = diff
     .toString()

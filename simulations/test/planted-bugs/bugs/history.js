@@ -97,7 +97,7 @@ export const historyBugs = [
     wrong: 'The sweep erases a change, but not the previous value that it has deferred.',
     bound: 'purged value',
     test: {
-      file: 'packages/server/test/core/state/coordination/history.test.ts',
+      file: 'packages/server/test/core/state/coordination/history.ci.test.ts',
       title: 'flushes in one write, without the previous value, if that value was purged before the flush',
     },
     edits: [{ at: 'eraseValues', find: 'change.ordinal >= 0', replace: 'false' }],

@@ -15,7 +15,7 @@ export const quotaBugs = [
     wrong: 'A quick survey counts only the stored keys.',
     scenario: 'full-quotas',
     test: {
-      file: 'packages/server/test/core/state/coordination/usage.test.ts',
+      file: 'packages/server/test/core/state/coordination/usage.ci.test.ts',
       title: 'a quick survey reports a key as pending if it is not flushed yet',
     },
     edits: [{ at: 'UsageTable.report', find: ': bound', replace: ': noUse()' }],

@@ -514,7 +514,7 @@ export const storageBugs = [
     area: 'storage',
     wrong: "A member with a slow disk takes the leader's answer to a read for proof that it has caught up itself.",
     test: {
-      file: 'simulations/test/slow-disk.test.ts',
+      file: 'simulations/test/slow-disk.ci.test.ts',
       title: 'a node whose slow disk keeps it behind refuses an export until it has every acknowledged write',
     },
     edits: [{ at: 'Router.readOwnReplica', find: '!replica.isVoter', replace: 'true' }],

@@ -12,7 +12,7 @@
  *    also has the tags of lua-values.ts.
  * 4. Build. `embedLua` in scripts/bundle/threads.js patches the package's files, and fails if a patch no longer fits.
  *    Check in scripts/bundle/meter-wasm.js that each new import or bulk instruction pays for its work.
- * 5. Run differential.ci.test.ts, deep-scripts.ci.test.ts and script-runner.test.ts.
+ * 5. Run differential.ci.test.ts, deep-scripts.release.test.ts and script-runner.test.ts.
  *
  * State: the addresses of the main thread and of the latest result. Invariant: the engine's memory never grows, so
  * `heap` stays valid.
