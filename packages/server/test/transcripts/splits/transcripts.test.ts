@@ -82,12 +82,12 @@ class RecordedSplit {
     ];
   }
 
-  #factsOf(node: NodeId, { group, splits, serves, log }: GroupReplica): string[] {
+  #factsOf(node: NodeId, { group, applied, serves, log }: GroupReplica): string[] {
     const { number, startIndex } = log.configuration;
     const hasShadows = this.nodes.server(node).stateStorage.shadowNote(group) !== undefined;
     const facts = [
       hasShadows && `n${node} has shadows of partition ${group}`,
-      splits > 0 && number === 0 && !hasShadows && `n${node} has stored the cut of partition ${group}`,
+      applied.splits > 0 && number === 0 && !hasShadows && `n${node} has stored the cut of partition ${group}`,
       number > 0 && `n${node} starts partition ${group} in configuration ${number}, at log position ${startIndex}`,
       serves && `n${node} leads partition ${group}`,
     ];
