@@ -243,7 +243,7 @@ export {
   LOCK_LABEL_BYTES_MAX,
   TRANSACTION_PARTS_MAX,
 } from './settings/limits.ts';
-export type { EvictionCause, PooledBuffer } from './transport/buffer-pool.ts';
+export type { PooledBuffer, PoolPolicy } from './transport/buffer-pool.ts';
 export { BufferPool } from './transport/buffer-pool.ts';
 export { CLIENT_RECORD_POLL_MS, PartialRecords } from './transport/partial-records.ts';
 export { atReceiptRate, DELAY_NOTICE, readAsClient, RECEIPT_INTERVAL_MS, sendReceipt } from './transport/receipts.ts';

@@ -59,8 +59,21 @@ it('evicts only as many stalled readers as a claim needs, the largest first', ()
   expect([pool.makeRoom(['a'], 30), evicted, refused]).toEqual([true, ['a2 stalled'], ['a2']]);
 });
 
-it('gives a claimant below its share an overdraft, and then the buffers of the largest holder', () => {
+it('keeps its limit by evicting from the largest holder for a claimant below its share', () => {
   const { pool, hold, evicted } = rig({ spares: ({ name }) => name === 'a1' });
+  for (const name of ['a1', 'a2', 'a3', 'a4']) hold(name, 25);
+  expect([pool.makeRoom(['a'], 1), evicted]).toEqual([false, []]);
+  expect([pool.makeRoom(['b'], 25), evicted, pool.bytes]).toEqual([true, ['a2 memory'], 75]);
+});
+
+it('gives a claimant below its share an overdraft if no buffer can be evicted', () => {
+  const { pool, hold } = rig({ spares: () => true });
+  hold('a', 100);
+  expect([pool.makeRoom(['a'], 1), pool.makeRoom(['b'], 25), pool.makeRoom(['b'], 26)]).toEqual([false, true, false]);
+});
+
+it('gives the overdraft first if its policy says so, and then the buffers of the largest holder', () => {
+  const { pool, hold, evicted } = rig({ overdrawsFirst: true, spares: ({ name }) => name === 'a1' });
   for (const name of ['a1', 'a2', 'a3', 'a4']) hold(name, 25);
   expect([pool.makeRoom(['a'], 1), pool.makeRoom(['b'], 25), evicted]).toEqual([false, true, []]);
   expect([pool.makeRoom(['b'], 26), evicted]).toEqual([true, ['a2 memory']]);

@@ -7,7 +7,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { backgroundClock } from '@kvorum/client/internal';
 import type { Settings } from '@kvorum/common';
-import type { ClientAccount, EvictionCause } from '@kvorum/common/internal';
+import type { ClientAccount, PoolPolicy } from '@kvorum/common/internal';
 import { BufferPool } from '@kvorum/common/internal';
 import { errorReply, HttpError } from './errors.ts';
 import type { Headers, Reply } from './reply.ts';
@@ -30,13 +30,13 @@ export interface Unread {
 /** Creates a pool that disconnects slow readers. Their timeout grows with the bytes that they must take. */
 export function unreadPool(
   settings: Settings,
-  spares: (unread: Unread, cause: EvictionCause) => boolean,
+  policy: Pick<PoolPolicy<Unread>, 'spares' | 'overdrawsFirst'>,
 ): BufferPool<Unread> {
   return new BufferPool(backgroundClock, settings, {
     bytesMax: () => settings.limits.httpBufferedBytesMax,
     timeoutMs: (bytes) => settings.timings.httpTransferMsMax * Math.max(1, bytes / BYTES_PER_TIMEOUT),
-    spares,
     evict: ({ response }) => response.destroy(),
+    ...policy,
   });
 }
 
@@ -52,8 +52,10 @@ export class Downloads {
   readonly #pool: BufferPool<Unread>;
 
   constructor(settings: Settings) {
-    // The result of a write is lost only if its reader is slow.
-    this.#pool = unreadPool(settings, ({ response }, cause) => cause === 'memory' && response.req.method !== 'GET');
+    this.#pool = unreadPool(settings, {
+      // The result of a write is lost only if its reader is slow.
+      spares: ({ response }, cause) => cause === 'memory' && response.req.method !== 'GET',
+    });
   }
 
   send(

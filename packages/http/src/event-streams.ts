@@ -61,11 +61,12 @@ export class EventStreams {
 
   constructor(settings: Settings) {
     this.#settings = settings;
-    // Another client's backlog must not end the streams of a client on a slow link.
-    this.#unsent = unreadPool(
-      settings,
-      ({ account }, cause) => cause === 'stalled' && this.#unsent.isBelowShare(account.holder),
-    );
+    this.#unsent = unreadPool(settings, {
+      // Another client's backlog must not end the streams of a client on a slow link.
+      spares: ({ account }, cause) => cause === 'stalled' && this.#unsent.isBelowShare(account.holder),
+      // The largest holder's next events wait, so its backlog shrinks without the loss of a stream.
+      overdrawsFirst: true,
+    });
   }
 
   /**

@@ -3,6 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
 import { request } from 'node:http';
 import { Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
 import { settingsWith } from '@kvorum/common';
 import { unlistedAccount } from '@kvorum/common/internal';
 import { startTestCluster } from '@kvorum/testing/cluster';
@@ -64,8 +65,9 @@ it("reclaims memory from one token's unfinished uploads for another token's writ
 
 it("reclaims memory from one token's unread reply for another token's read", { tags: 'release' }, async () => {
   const { api, start } = await serve(32 * MIB);
-  await once(start('GET', '/large/32').end(), 'response');
-  expect((await api.send('GET', '/large/16', { headers: MODEST })).status).toBe(200);
+  const [unread] = (await once(start('GET', '/large/32').end(), 'response')) as [IncomingMessage];
+  expect((await api.send('GET', '/large/1', { headers: MODEST })).status).toBe(200);
+  await expect(finished(unread.resume())).rejects.toThrow('aborted');
 });
 
 it('counts a body until its handler ends, although its connection has closed', async () => {

@@ -5,8 +5,8 @@
  * 1. A buffer is evicted at its timeout, unless it has grown by `transferBytesMin` since the timeout began.
  * 2. While a claim finds no room, a reader that has taken nothing for `congestedStallMsMax` has stalled. It is evicted,
  *    the largest first.
- * 3. A claimant below its share may exceed the limit by its overdraft (holdings.ts). Beyond that, buffers of the
- *    largest holder are evicted for it. Any other claimant is refused, or waits.
+ * 3. For a claimant below its share, buffers of the largest holder are evicted. If none can be, the claimant may exceed
+ *    the limit by its overdraft (holdings.ts). Any other claimant is refused, or waits.
  * 4. Bytes that have arrived cannot be refused. If they exceed the limit, buffers of the largest holder are evicted.
  *
  * State: the buffers, their timeouts, and the claimants that wait.
@@ -34,6 +34,8 @@ export interface PoolPolicy<Item> {
   bytesMax(): number;
   /** The timeout of a buffer of this size. Default: none. */
   timeoutMs?(bytes: number): number;
+  /** Whether rule 3 uses up the overdraft before it evicts a buffer. */
+  readonly overdrawsFirst?: boolean;
   /** Whether rule 2 or 3 must pass over this buffer. */
   spares?(buffer: Item, cause: EvictionCause): boolean;
   /** Ends the transfer. The pool has released the buffer already. */
@@ -83,9 +85,10 @@ export class BufferPool<Item extends PooledBuffer> {
     const bytesMax = this.#policy.bytesMax();
     while (this.bytes > 0 && this.bytes + bytes > bytesMax) {
       if (this.#evictStalled()) continue;
-      if (this.bytes + bytes <= bytesMax * this.#buffers.overdraft(claimant, bytes)) break;
+      const fitsOverdraft = this.bytes + bytes <= bytesMax * this.#buffers.overdraft(claimant, bytes);
+      if (fitsOverdraft && this.#policy.overdrawsFirst === true) return true;
       const victim = [...this.#buffers.yielding(claimant, bytes)].find((each) => !this.#spares(each, 'memory'));
-      if (victim === undefined) return false;
+      if (victim === undefined) return fitsOverdraft;
       this.#evict(victim, 'memory');
     }
     return true;
