@@ -157,10 +157,14 @@ function slowAnswers(name: string, summary: string, okShareMin: number, slow: (r
       run.form();
       slow(run);
       run.world.runFor(ADAPTED_MS);
-      const before = leaders(run.world);
+      // A leader that was elected before may still transfer its group to the preferred member.
+      const elections: string[] = [];
+      const isElection = (line: string): boolean =>
+        /leads group \d+ with/.test(line) && !line.endsWith('transferred leadership');
+      run.world.watch({ onNote: (line) => (isElection(line) ? void elections.push(line) : undefined) });
       run.startLoad();
       run.world.runFor(run.durationMs);
-      run.expect(leaders(run.world).join() === before.join(), 'a leader changed though all nodes are up');
+      run.expect(elections.length === 0, `a leader was elected though all nodes are up: ${elections.join('; ')}`);
       run.heal();
       // A few operations may fail, because new clients must also learn how long replies take.
       run.finish({ okShareMin, okRateMin: 0.95 });
