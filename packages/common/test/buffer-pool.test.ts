@@ -109,3 +109,14 @@ it('does not take a pause of this node for a stall', () => {
   expect(onWake).toHaveBeenCalledOnce();
   expect(evicted).toEqual([]);
 });
+
+it('looks at no other buffer when a release wakes the waiting claimants', () => {
+  const { clock, pool, hold } = rig();
+  const readers = Array.from({ length: 200 }, (_, at) => hold(`a${at}`, 1));
+  const claim = (): void => void (pool.makeRoom(['a'], 1) || pool.wait(claim));
+  for (let waiter = 0; waiter < 50; waiter += 1) claim();
+  const progressMs = vi.fn(() => clock.monotonicMs());
+  for (const reader of readers) Object.defineProperty(reader, 'progressMs', { get: progressMs });
+  for (const reader of readers.slice(0, 50)) pool.hold(reader, 0);
+  expect([progressMs.mock.calls.length, clock.timers]).toEqual([0, 50]);
+});

@@ -53,6 +53,8 @@ export class BufferPool<Item extends PooledBuffer> {
   /** The running timeouts, each with the size of its buffer when it began. */
   readonly #timeouts = new Map<Item, { readonly bytes: number; readonly cancel: CancelTimer }>();
   readonly #waiters = new Set<() => void>();
+  /** No buffer stalls before this time. Until then, the many claimants that each release wakes scan no buffers. */
+  #nextStallMs = Infinity;
 
   constructor(clock: Clock, settings: Settings, policy: PoolPolicy<Item>) {
     this.#clock = clock;
@@ -77,6 +79,7 @@ export class BufferPool<Item extends PooledBuffer> {
     const hasShrunk = bytes < this.bytesOf(buffer);
     this.#buffers.set(buffer, buffer.account?.holder ?? ANONYMOUS, bytes);
     this.#updateTimeout(buffer, bytes);
+    if (bytes > 0) this.#nextStallMs = Math.min(this.#nextStallMs, this.#stallsAtMs(buffer));
     if (hasShrunk) this.wake();
   }
 
@@ -105,8 +108,7 @@ export class BufferPool<Item extends PooledBuffer> {
    */
   wait(onWake: () => void, deadlineMs = Infinity): void {
     const nowMs = this.#clock.monotonicMs();
-    let checkMs = Math.min(deadlineMs, nowMs + this.#settings.timings.congestedStallMsMax);
-    for (const buffer of this.#buffers.items()) checkMs = Math.min(checkMs, this.#stallsAtMs(buffer));
+    const checkMs = Math.min(deadlineMs, this.#nextStallMs, nowMs + this.#settings.timings.congestedStallMsMax);
     const wake = (): void => {
       cancel?.();
       this.#waiters.delete(wake);
@@ -142,15 +144,23 @@ export class BufferPool<Item extends PooledBuffer> {
   /** Evicts the largest stalled buffer, and returns whether there was one. */
   #evictStalled(): boolean {
     const nowMs = this.#clock.monotonicMs();
-    const stalled = [...this.#buffers.items()].filter((each) => this.#stallsAtMs(each) <= nowMs);
-    const [largest] = stalled.sort((a, b) => this.bytesOf(b) - this.bytesOf(a));
+    if (nowMs < this.#nextStallMs) return false;
+    // A buffer that the policy spares now gets another look after this time.
+    this.#nextStallMs = nowMs + this.#settings.timings.congestedStallMsMax;
+    let largest: Item | undefined;
+    for (const buffer of this.#buffers.items()) {
+      const stallsAtMs = this.#stallsAtMs(buffer);
+      if (stallsAtMs <= nowMs && this.#spares(buffer, 'stalled')) continue;
+      this.#nextStallMs = Math.min(this.#nextStallMs, stallsAtMs);
+      if (stallsAtMs > nowMs) continue;
+      if (largest === undefined || this.bytesOf(buffer) > this.bytesOf(largest)) largest = buffer;
+    }
     if (largest !== undefined) this.#evict(largest, 'stalled');
     return largest !== undefined;
   }
 
-  #stallsAtMs(buffer: Item): number {
-    if (buffer.progressMs === undefined || this.#spares(buffer, 'stalled')) return Infinity;
-    return buffer.progressMs + this.#settings.timings.congestedStallMsMax;
+  #stallsAtMs({ progressMs = Infinity }: Item): number {
+    return progressMs + this.#settings.timings.congestedStallMsMax;
   }
 
   #spares(buffer: Item, cause: EvictionCause): boolean {
