@@ -56,7 +56,7 @@ export type MemoryPlan = Readonly<Record<keyof typeof SHARES, number>>;
 /**
  * The multiple of its share that each client queue may take until memory is short. The queues are rarely full together.
  */
-const OVERDRAFT = 2;
+const OVERCOMMIT = 2;
 /** The largest size of the caches. Beyond this, memory serves better as the system's page cache. */
 const CACHE_BYTES_MAX = 1792 * MIB;
 /** What a follower needs besides the leases themselves, to receive them in a replica snapshot and to end them. */
@@ -88,7 +88,7 @@ export function leaseBytesWithin(budgetBytes: number): number {
 /** The limits that depend on the budget. Only the caches grow beyond their defaults. */
 export function limitsWithin(budgetBytes: number, isShort = false): Partial<Limits> {
   const shares = sharesOf(budgetBytes);
-  const overdraft = isShort ? 1 : OVERDRAFT;
+  const overcommit = isShort ? 1 : OVERCOMMIT;
   const countShare = shares.connections / sharesOf(MEMORY_BYTES_DEFAULT).connections;
   const bounds: Partial<Limits> = {
     watchHistoryBytesPerNodeMax: shares.watchHistory,
@@ -102,18 +102,18 @@ export function limitsWithin(budgetBytes: number, isShort = false): Partial<Limi
     // Four shares are the work that each of three leaders has with twelve partitions.
     sharesPerGroupMax: 4 + 8 * scaleOf(budgetBytes),
     peerBacklogBytesMax: shares.peers,
-    pendingBytesPerNodeMax: shares.commands * overdraft,
+    pendingBytesPerNodeMax: shares.commands * overcommit,
     pendingBytesPerConnectionMax: shares.commands,
-    unfinishedFrameBytesMax: shares.frames * overdraft,
-    readBytesPerNodeMax: shares.replies * overdraft,
-    httpBufferedBytesMax: (shares.http / 2) * overdraft,
+    unfinishedFrameBytesMax: shares.frames * overcommit,
+    readBytesPerNodeMax: shares.replies * overcommit,
+    httpBufferedBytesMax: (shares.http / 2) * overcommit,
     watchesPerNodeMax: defaultLimits.watchesPerNodeMax * countShare,
     subscriptionsPerNodeMax: defaultLimits.subscriptionsPerNodeMax * countShare,
     httpEventStreamsMax: defaultLimits.httpEventStreamsMax * countShare,
     httpListingsMax: Math.max(1, defaultLimits.httpListingsMax * scaleOf(budgetBytes)),
     startedReadsPerNodeMax: defaultLimits.startedReadsPerNodeMax * countShare,
     deferredReadsPerNodeMax: defaultLimits.deferredReadsPerNodeMax * countShare,
-    redisBufferedBytesMax: shares.redisBuffers * overdraft,
+    redisBufferedBytesMax: shares.redisBuffers * overcommit,
     redisResultBytesMax: shares.redisResults,
     redisCacheBytes: shares.redisCaches,
     readerThreadsMax: Math.max(1, defaultLimits.readerThreadsMax * scaleOf(budgetBytes)),

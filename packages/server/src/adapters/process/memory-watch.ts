@@ -5,7 +5,7 @@
  *
  * 1. Garbage is collected before that memory reaches the ceiling. Close to the budget it is collected sooner.
  * 2. If too little memory is free afterwards, memory is _short_: caches are dropped, and client queues lose their
- *    overdraft.
+ *    overcommit.
  * 3. If none is free, the largest consumers are disconnected.
  * 4. If there are no such consumers, and even the planned ceiling is exceeded, memory is _full_: leaders refuse the
  *    commands that would take more (core/features/memory/memory-guard.ts).

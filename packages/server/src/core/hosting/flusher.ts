@@ -89,7 +89,7 @@ export class Flusher {
   readonly #job: Job;
   #isWriting = false;
   /** The call of `runBetweenFlushes` that waits for the transaction in flight. */
-  #interlude: Work | undefined;
+  #waitingWork: Work | undefined;
   #stopped = false;
   #waiting: Waiting[] = [];
 
@@ -192,12 +192,12 @@ export class Flusher {
    */
   runBetweenFlushes(replica: GroupReplica, steps: FlushSteps, isVoid: () => boolean, done: () => void): void {
     const isValid = (): boolean => this.#isOpen(replica) && !replica.applied.isBeingReplaced && !isVoid();
-    this.#interlude = this.#runInterlude(replica.group, steps, isValid, done);
+    this.#waitingWork = this.#runWaitingWork(replica.group, steps, isValid, done);
     this.#job.start();
   }
 
-  *#runInterlude(group: GroupId, steps: FlushSteps, isValid: () => boolean, done: () => void): Work {
-    this.#interlude = undefined;
+  *#runWaitingWork(group: GroupId, steps: FlushSteps, isValid: () => boolean, done: () => void): Work {
+    this.#waitingWork = undefined;
     const host = this.#stepHost(isValid, () => undefined);
     yield* runFlushSteps(host, group, steps);
     this.#writingSinceMs = undefined;
@@ -260,10 +260,10 @@ export class Flusher {
     this.#job.start();
   }
 
-  /** Transactions and interludes take turns. */
+  /** Transactions alternate with the calls of `runBetweenFlushes`. */
   *#writeDue(): Work {
-    while (this.#interlude !== undefined || this.#due.size > 0) {
-      if (this.#interlude !== undefined) yield* this.#interlude;
+    while (this.#waitingWork !== undefined || this.#due.size > 0) {
+      if (this.#waitingWork !== undefined) yield* this.#waitingWork;
       if (this.#due.size === 0) continue;
       yield* sleep(0);
       this.#isWriting = true;
