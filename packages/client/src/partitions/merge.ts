@@ -61,9 +61,20 @@ export class Merge<Item> {
     return this.#cursors.length > 0;
   }
 
-  /** Removes the first item. Each `fill` that returns true allows one `take` or `takeTied`. */
+  /** Removes the first item. Each `fill` that returns true allows one `take`, `takeUpTo` or `takeTied`. */
   take(): Item {
     return advance(this.#first());
+  }
+
+  /** Removes the first `count` items, or fewer if a source needs another page before that. */
+  takeUpTo(count: number): Item[] {
+    const items: Item[] = [];
+    while (items.length < count) {
+      const cursor = this.#first();
+      items.push(advance(cursor));
+      if (isSpent(cursor)) break;
+    }
+    return items;
   }
 
   /** Removes the first item, and the next item of each other source if it has the same rank. */

@@ -17,19 +17,18 @@ import type {
   ServedBy,
 } from '../../calls/key-value.ts';
 import { storedResult, unexpected, withKeyText, withText } from '../../calls/boundary/results.ts';
+import type { Batch } from './batch.ts';
+import { itemsOf } from './batch.ts';
 import type { AskForPage, Scanned } from './scan.ts';
-import { countGroups, scanGroups } from './scan.ts';
+import { countGroups, scanBatches } from './scan.ts';
 import { runReads, wantsSnapshot } from './snapshot-reads.ts';
 import { omissionOf } from '../../calls/options/omit-index-keys.ts';
 import { KeyScope } from '../../calls/options/key-scope.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
 import { Partition } from '../../partitions/partition.ts';
 
-export async function* scanValues(
-  scope: ClientScope,
-  options: ScanOptions,
-): AsyncGenerator<ScanResult, void, undefined> {
-  for await (const entry of scan(scope, options, 'values')) yield scanResultOf(entry, withText, scope.keyScope);
+export function scanValues(scope: ClientScope, options: ScanOptions): AsyncGenerator<ScanResult, void, undefined> {
+  return itemsOf(readBatches(scope, options, 'values'), (entry) => scanResultOf(entry, withText, scope.keyScope));
 }
 
 export function scanResultOf(
@@ -43,9 +42,10 @@ export function scanResultOf(
   return withKeyText(addText(hasLifetime ? { ...entry, lifetime: { expiresInMs, lease } } : entry));
 }
 
-export async function* scanKeys(scope: ClientScope, options: ScanOptions): AsyncGenerator<KeyResult, void, undefined> {
-  for await (const { key, version, served } of scan(scope, options, 'keys'))
-    yield withKeyText({ key: scope.keyScope.localKey(key), version, served });
+export function scanKeys(scope: ClientScope, options: ScanOptions): AsyncGenerator<KeyResult, void, undefined> {
+  return itemsOf(readBatches(scope, options, 'keys'), ({ key, version, served }) =>
+    withKeyText({ key: scope.keyScope.localKey(key), version, served }),
+  );
 }
 
 export async function countKeys({ context, keyScope }: ClientScope, options: RangeOptions): Promise<number> {
@@ -63,24 +63,27 @@ export async function countKeys({ context, keyScope }: ClientScope, options: Ran
   }
 }
 
-async function* scan(
+/** Yields the entries with their stored keys. */
+export async function* readBatches(
   { context, keyScope }: ClientScope,
   options: ScanOptions,
   detail: ScanDetail,
-): AsyncGenerator<Scanned, void, undefined> {
+  likelyKeys?: number,
+): AsyncGenerator<Batch<Scanned>, void, undefined> {
   const range = keyScope.range(scanRange(options));
   const wanted = {
     range,
     reverse: options.reverse === true,
     limit: checkLimit(options.limit),
+    likelyKeys,
     omits: omissionOf(options),
   };
   const { partitions, ask, snapshot } = await sourceOf(context, options);
+  const keepAlive = (): void => snapshot?.keepAlive();
   try {
-    for await (const entry of scanGroups(partitions, ask, wanted, detail)) {
-      // A slow consumer may take longer over the buffered pages than a cluster snapshot may stay idle.
-      snapshot?.keepAlive();
-      yield entry;
+    for await (const items of scanBatches(partitions, ask, wanted, detail)) {
+      keepAlive();
+      yield { items, keepAlive };
     }
   } finally {
     snapshot?.release();

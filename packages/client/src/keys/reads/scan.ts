@@ -17,7 +17,7 @@ export interface RangeScan {
   readonly reverse: boolean;
   /** The maximum number of keys to return. */
   readonly limit: number;
-  /** How many keys the consumer is likely to take, if it may take more. It sizes each group's first page. */
+  /** How many keys the consumer is likely to take, if it may take more. It sizes the first pages and batches. */
   readonly likelyKeys?: number | undefined;
   /** Selects the keys that are neither returned nor counted. */
   readonly omits?: ((key: Uint8Array) => boolean) | undefined;
@@ -39,6 +39,8 @@ export type AskForPage<Entry extends Keyed = PageEntry> = (
 
 /** The size of each group's first page. It is small, because most ranges are short and every group is asked. */
 const FIRST_PAGE_KEYS = 100;
+/** Bounds the work between two turns of the event loop, and the work that is lost if a consumer stops early. */
+const BATCH_KEYS_MAX = 64;
 
 export type Scanned<Entry extends Keyed = PageEntry> = Entry & { readonly served: ServedBy };
 
@@ -56,21 +58,40 @@ interface Run<Entry extends Keyed> {
   readonly count: number;
 }
 
-/** Yields each key of the range once, in order. */
+/** Yields each key of the range once, in order. No batch is empty. */
+export async function* scanBatches<Entry extends Keyed>(
+  partitions: readonly Partition[],
+  ask: AskForPage<Entry>,
+  wanted: RangeScan,
+  detail: ScanDetail,
+): AsyncGenerator<Scanned<Entry>[], void, undefined> {
+  const { limit, likelyKeys = limit } = wanted;
+  const read = runReader(ask, wanted, detail);
+  const sources = partitions.map((partition) => partitionSource(partition, read));
+  // Map keys compare in byte order.
+  const merge = new Merge(sources, ({ key }) => bytesToMapKey(key), wanted.reverse);
+  let taken = 0;
+  while (taken < limit && (await merge.fill())) {
+    await timeSlice();
+    const goal = taken < likelyKeys ? Math.min(likelyKeys, limit) : limit;
+    const batch = merge.takeUpTo(Math.min(goal - taken, BATCH_KEYS_MAX));
+    taken += batch.length;
+    yield batch;
+  }
+}
+
+/** Like `scanBatches`, one key at a time. */
 export async function* scanGroups<Entry extends Keyed>(
   partitions: readonly Partition[],
   ask: AskForPage<Entry>,
   wanted: RangeScan,
   detail: ScanDetail,
 ): AsyncGenerator<Scanned<Entry>, void, undefined> {
-  const read = runReader(ask, wanted, detail);
-  const sources = partitions.map((partition) => partitionSource(partition, read));
-  // Map keys compare in byte order.
-  const merge = new Merge(sources, ({ key }) => bytesToMapKey(key), wanted.reverse);
-  for (let left = wanted.limit; left > 0 && (await merge.fill()); left -= 1) {
-    await timeSlice();
-    yield merge.take();
-  }
+  for await (const batch of scanBatches(partitions, ask, wanted, detail))
+    for (const entry of batch) {
+      await timeSlice();
+      yield entry;
+    }
 }
 
 /** Counts the keys in the range. The partitions count concurrently. */
@@ -104,7 +125,9 @@ function runReader<Entry extends Keyed>(
   return async (partition, from) => {
     const { start, end } = from?.rest ?? range;
     const keysMax = from === undefined ? firstKeysMax : PAGE_KEYS_MAX;
-    const run = runFor(from === undefined ? likelyKeys : Math.max(0, limit - from.keys));
+    const keys = from?.keys ?? 0;
+    // Beyond the likely keys, each run doubles what has been read, so a consumer that needs a few more reads few more.
+    const run = runFor(Math.max(0, Math.min(limit - keys, Math.max(likelyKeys - keys, keys))));
     const pages = pagesIn(await ask(partition, { type: 'scan', key: start, end, reverse, detail, keysMax, run }));
     const items: Scanned<Entry>[] = [];
     for (const { entries, served } of pages)
@@ -112,6 +135,6 @@ function runReader<Entry extends Keyed>(
     const count = isCount ? pages.reduce((sum, page) => sum + page.count, 0) : items.length;
     const next = pages.at(-1)?.next;
     const rest = next && (reverse ? { start, end: next } : { start: next, end });
-    return { pages, items, count, next: rest && { rest, keys: (from?.keys ?? 0) + count } };
+    return { pages, items, count, next: rest && { rest, keys: keys + count } };
   };
 }
