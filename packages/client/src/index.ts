@@ -62,6 +62,7 @@ export type {
   BucketScanOptions,
   BucketWatchOptions,
   SchemaBucketOptions,
+  FilterOptions,
   PageOptions,
   RecordPage,
   UpdateOptions,

@@ -24,6 +24,8 @@ const getMany = { snapshot: true, ...get } as const;
 const range = { prefix: true, from: true, to: true, ...getMany } as const;
 const page = { reverse: true, limit: true, cursor: true } as const;
 const scan = { ...range, ...page } as const;
+const filter = { filter: true } as const;
+const recordPage = { ...scan, ...filter, maxExamined: true } as const;
 const guarded = { guard: true, idempotencyKey: true, ...call } as const;
 const repeatable = { ...guarded, ...internal } as const;
 const write = { ...expiry, ...guarded } as const;
@@ -117,10 +119,10 @@ type BucketCalls = Omit<IndexedBucket, 'index'>;
 const bucketRows: Rows<BucketCalls> = {
   get: { at: 1, options: get, key: first },
   getMany: { at: 1, options: getMany },
-  scan: { at: 0, options: scan, kind: 'iterator', key: wholeBucket },
-  page: { at: 0, options: scan, key: wholeBucket },
+  scan: { at: 0, options: { ...scan, ...filter }, kind: 'iterator', key: wholeBucket },
+  page: { at: 0, options: recordPage, key: wholeBucket },
   keys: { at: 0, options: scan, kind: 'iterator', key: wholeBucket },
-  count: { at: 0, options: range, key: wholeBucket },
+  count: { at: 0, options: { ...range, ...filter }, key: wholeBucket },
   ttl: { at: 1, options: call, key: first },
 
   put: { at: 2, options: write, key: first, writes: 'keys' },
@@ -143,9 +145,9 @@ export const BUCKET_CALLS = callTable<BucketCalls>('bucket.', bucketRows, "a buc
 const indexRows: Rows<UniqueBucketIndex<unknown>> = {
   get: { at: 1, options: getMany },
   getAll: { at: 1, options: { ...page, ...getMany } },
-  scan: { at: 0, options: { value: true, ...scan }, kind: 'iterator' },
-  page: { at: 0, options: { value: true, ...scan } },
-  count: { at: 0, options: { value: true, ...range } },
+  scan: { at: 0, options: { value: true, ...scan, ...filter }, kind: 'iterator' },
+  page: { at: 0, options: { value: true, ...recordPage } },
+  count: { at: 0, options: { value: true, ...range, ...filter } },
 };
 export const INDEX_CALLS = callTable<UniqueBucketIndex<unknown>>('index.', indexRows, "an index's ");
 

@@ -1,7 +1,7 @@
 /** Implements a bucket with the functions of the client's calls. Its `BucketFormat` translates keys and values. */
 import type { Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
-import { badArgument, badRequest, checkKeyList, checkLimit } from '../calls/options/arguments.ts';
+import { badArgument, badRequest, checkKeyList } from '../calls/options/arguments.ts';
 import { BUCKET_CALLS, INDEX_CALLS } from './call-table.ts';
 import type { CallScope } from '../calls/call.ts';
 import { expose } from './expose.ts';
@@ -11,7 +11,7 @@ import { openMirror } from '../coordination/watch/open-mirror.ts';
 import { openWatch } from '../coordination/watch/open-watch.ts';
 import { readHistory } from '../history/read-history.ts';
 import { getMany } from '../keys/reads/get-many.ts';
-import { countKeys, scanKeys, scanValues } from '../keys/reads/range-reads.ts';
+import { countKeys, scanKeys } from '../keys/reads/range-reads.ts';
 import type { WriteScope } from '../keys/writes/commit.ts';
 import { deletePrefix } from '../keys/writes/delete-prefix.ts';
 import {
@@ -65,6 +65,7 @@ import type {
   BucketResult,
   BucketScanOptions,
   BucketWatchOptions,
+  FilterOptions,
   PageOptions,
   RecordPage,
   UpdateOptions,
@@ -72,8 +73,10 @@ import type {
 import { CheckedPut, Condition, GivenValue, timeLeftOf } from '../records/buckets/conditions.ts';
 import type { Deletion } from '../records/buckets/deletion.ts';
 import { DELETE } from '../records/buckets/deletion.ts';
-import { InvalidValueError } from '../records/buckets/invalid-value-error.ts';
 import { readPage } from '../records/buckets/read-page.ts';
+import type { StoredRecord } from '../records/buckets/read-records.ts';
+import { readRecords } from '../records/buckets/read-records.ts';
+import { countRecords, selectRecords } from '../records/buckets/select-records.ts';
 import { afterWrite } from '../calls/boundary/after-write.ts';
 import { BucketIndexes, indexNamed, registerIndexes } from '../records/indexes/bucket-indexes.ts';
 import { indexReads } from '../records/indexes/index-reads.ts';
@@ -252,51 +255,23 @@ class ClientBucket<Output, Input> implements IndexedBucket<Output, Input> {
     return readTtl(this.#scope, this.#format.fullKey(key), options);
   }
 
-  scan(options: BucketScanOptions = {}): AsyncGenerator<BucketResult<Output>, void, undefined> {
-    return this.#scan(options, undefined, (record) => record);
-  }
-
-  /** `after` and the second argument of `itemOf` are stored keys. As text, they would lose what is not UTF-8. */
-  async *#scan<Item>(
-    options: BucketScanOptions,
-    after: Uint8Array | undefined,
-    itemOf: (record: BucketResult<Output>, storedKey: Uint8Array) => Item,
-  ): AsyncGenerator<Item, void, undefined> {
+  scan(options: BucketScanOptions & FilterOptions<Output> = {}): AsyncGenerator<BucketResult<Output>, void, undefined> {
     const format = this.#format;
-    const range = this.#rangeOf(options);
-    let left = checkLimit(options.limit);
-    // A skipped value does not count against the limit, so the scan continues after the last key until the limit is
-    // reached. A second scan would be another cluster snapshot, so a snapshot scan is read without a limit.
-    const isOneScan = options.snapshot === true;
-    for (let cursor = after ?? range.cursor, hasSkipped = true; hasSkipped && left > 0;) {
-      hasSkipped = false;
-      for await (const found of scanValues(this.#scope, { ...range, cursor, limit: isOneScan ? undefined : left })) {
-        cursor = found.key;
-        const key = format.shortKey(found.keyText);
-        const entry = await format.entryOrError(key, found);
-        if (entry instanceof InvalidValueError) {
-          format.skip(entry);
-          hasSkipped = left !== Infinity && !isOneScan;
-        } else {
-          left -= 1;
-          yield itemOf({ ...entry, served: found.served }, found.key);
-          if (left === 0) return;
-        }
-      }
-    }
+    const read = (likelyRecords: number) => readRecords(this.#scope, format, this.#rangeOf(options), likelyRecords);
+    return selectRecords(format, read, options, (record) => record);
   }
 
-  async page(options: BucketRangeOptions & PageOptions = {}): Promise<RecordPage<Output>> {
-    const { prefix, from, to } = this.#rangeOf({ ...options, cursor: undefined });
-    type Item = BucketResult<Output> & { readonly storedKey: Uint8Array };
-    const scan = (after: Uint8Array | undefined, limit: number): AsyncIterable<Item> =>
-      this.#scan({ ...options, cursor: undefined, limit }, after, (record, storedKey) => ({ ...record, storedKey }));
-    const title = `the bucket ${JSON.stringify(this.name)}`;
+  async page(options: BucketRangeOptions & PageOptions & FilterOptions<Output> = {}): Promise<RecordPage<Output>> {
+    const format = this.#format;
+    const range = this.#rangeOf({ ...options, cursor: undefined });
     const paged = {
-      title,
-      query: [this.#format.prefix, prefix, from, to],
-      scan,
-      positionOf: ({ storedKey }: Item) => storedKey,
+      format,
+      title: `the bucket ${JSON.stringify(this.name)}`,
+      query: [format.prefix, range.prefix, range.from, range.to],
+      read: (after: Uint8Array | undefined, likelyRecords: number) =>
+        readRecords(this.#scope, format, { ...range, cursor: after }, likelyRecords),
+      hasPosition: () => true,
+      positionOf: ({ storedKey }: StoredRecord<Output>) => storedKey,
     };
     return readPage(this.#scope.context, paged, options);
   }
@@ -306,8 +281,11 @@ class ClientBucket<Output, Input> implements IndexedBucket<Output, Input> {
       yield { key: this.#format.shortKey(keyText), version, served };
   }
 
-  async count(options: BucketRangeOptions = {}): Promise<number> {
-    return countKeys(this.#scope, this.#rangeOf(options));
+  async count(options: BucketRangeOptions & FilterOptions<Output> = {}): Promise<number> {
+    const format = this.#format;
+    const range = this.#rangeOf(options);
+    if (options.filter === undefined) return countKeys(this.#scope, range);
+    return countRecords(format, (likelyRecords) => readRecords(this.#scope, format, range, likelyRecords), options);
   }
 
   async *history(options: BucketHistoryOptions = {}): AsyncGenerator<BucketHistoryEntry<Output>, void, undefined> {

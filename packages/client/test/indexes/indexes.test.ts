@@ -213,9 +213,9 @@ describe('bad input', () => {
       () => users.index('email').get(undefined),
       () => users.index('email').getAll('a', { prefix: 'a' }),
       () => collect(users.index('email').scan({ prefix: 1 })),
-      () => collect(users.index('email').scan({ cursor: 'é' })),
     ];
     for (const call of calls) await expect(outcomeOf(call)).rejects.toMatchObject(refusal('bad-request'));
+    await expect(collect(users.index('email').scan({ cursor: 'é' }))).rejects.toMatchObject(refusal('bad-cursor'));
     expect(() => client.bucket('n'.repeat(500), { indexes })).toThrow(/shorten them/);
   });
 

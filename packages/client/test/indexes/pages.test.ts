@@ -67,7 +67,7 @@ describe('pages and counts', () => {
     for (const key of ['a', 'b1', 'b2', 'b3']) await users.put(key, {});
     expect(await pagesOf(users, { prefix: 'b', limit: 2, reverse: true })).toEqual([['b3', 'b2'], ['b1']]);
     const { cursor } = await users.page({ limit: 1 });
-    await expect(users.page({ prefix: 'b', cursor })).rejects.toMatchObject(refusal('bad-request', /another/));
+    await expect(users.page({ prefix: 'b', cursor })).rejects.toMatchObject(refusal('bad-cursor', /another/));
   });
 });
 
@@ -95,7 +95,7 @@ describe("a page's cursor", () => {
           .page({ ...query, cursor }),
     ];
     for (const misuse of misuses)
-      await expect(misuse()).rejects.toMatchObject(refusal('bad-request', /the index "\w+".*start again/));
+      await expect(misuse()).rejects.toMatchObject(refusal('bad-cursor', /the index "\w+".*start again/));
     await users.delete('ada');
     const next = await cluster.client.bucket('tenant/users', { indexes }).index('team').page({ value: 'x', cursor });
     expect(next).toMatchObject({ records: [{ key: 'ben' }, { key: 'cy' }], cursor: undefined });
@@ -106,7 +106,7 @@ describe("a page's cursor", () => {
     for (const key of ['ada', 'ben']) await users.put(key, { team: 'x' });
     const team = users.index('team');
     for (const { cursor } of await Promise.all(Array.from({ length: 50 }, () => team.page({ limit: 1 }))))
-      await expect(collect(team.scan({ cursor }))).rejects.toMatchObject(refusal('bad-request', /cursor of a record/));
+      await expect(collect(team.scan({ cursor }))).rejects.toMatchObject(refusal('bad-cursor', /cursor of a record/));
   });
 
   it('stays short for a long value, and goes stale only among almost equal ones', async () => {
@@ -120,7 +120,14 @@ describe("a page's cursor", () => {
     const second = await email.page({ limit: 1, cursor: first.cursor });
     expect(second.records).toMatchObject([{ key: 'b1' }]);
     await users.delete('b1');
-    await expect(email.page({ cursor: second.cursor })).rejects.toMatchObject(refusal('bad-request', /stale/));
+    await expect(email.page({ cursor: second.cursor })).rejects.toMatchObject(refusal('bad-cursor', /stale/));
+  });
+
+  it('finds its place if its record has several almost equal long values', async () => {
+    const posts = newBucket({ indexes: { tags: { keys: (post) => post.tags } } });
+    const tags = [1, 2].map((end) => 'x'.repeat(600) + end);
+    for (const key of ['a', 'b']) await posts.put(key, { tags });
+    expect(await pagesOf(posts.index('tags'), { value: tags[1], limit: 1 })).toEqual([['a'], ['b']]);
   });
 });
 

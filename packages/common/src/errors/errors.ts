@@ -70,8 +70,8 @@ export type ErrorCode =
   /** A value does not fit the codec or schema of its bucket. */
   | 'invalid-value'
   /**
-   * A watch cursor is malformed, is ahead of this cluster, or belongs to another cluster and this one was not restored
-   * from a backup.
+   * A cursor is damaged, stale, or from another query. A watch also refuses a cursor that is ahead of this cluster, or
+   * that belongs to another cluster unless this one was restored from a backup.
    */
   | 'bad-cursor'
   /** The idempotency key was used for a different request in the last ten minutes. That request was executed. */

@@ -59,6 +59,9 @@ export async function indexesInferTheirTypes(client: Client): Promise<void> {
   const page = await users.index('email').page({ value: 'a', cursor: null });
   typeOf(page.records.at(0)?.value).is<z.output<typeof schema> | undefined>(true);
   await users.page({ prefix: 'a', cursor: page.cursor });
+  await users.page({ filter: (user, key) => user.born.getTime() > key.length, maxExamined: 10 });
+  // @ts-expect-error A filter is synchronous.
+  await users.index('email').count({ filter: () => Promise.resolve(true) });
   // @ts-expect-error The index holds strings.
   await users.index('email').count({ value: 1 });
   client.atomic().in(users).delete('ada');

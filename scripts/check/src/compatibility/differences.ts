@@ -84,6 +84,18 @@ export const EXPECTED_DIFFERENCES: readonly Difference[] = [
       'openers share a server, which gets a Redis port on demand and ends with the last of them',
     ],
   ),
+  ...replaced(
+    'A bad cursor of a page or of an index has the code bad-cursor.',
+    [
+      'client/test/indexes/pages.test.ts',
+      'bad-cursor',
+      'pages and counts > of a bucket follow its keys',
+      "a page's cursor > shows nothing, and fits only its query, on any client",
+      "a page's cursor > is refused by a scan, whatever its nonce is",
+      "a page's cursor > stays short for a long value, and goes stale only among almost equal ones",
+    ],
+    ['client/test/indexes/indexes.test.ts', 'bad-cursor', 'bad input > refuses bad names, values and options'],
+  ),
   ...replaced('A subscription begins when its command arrives.', [
     'redis/test/subscription-order.test.ts',
     'to be',

@@ -33,7 +33,7 @@ const copiesWithStack = new WeakSet<object>();
 const ABOUT_SERVERS = new Set(['connect', 'ready', 'inspect']);
 
 /** The codes of the subclasses that buckets throw. */
-const OF_BUCKETS = new Set(['invalid-value', 'unique-violation']);
+const OF_BUCKETS = new Set(['bad-request', 'invalid-value', 'unique-violation']);
 
 /** Errors that a function of the application has thrown. */
 const thrownByApplication = new WeakSet<object>();

@@ -7,7 +7,7 @@ import { timeSlice } from '../../calls/boundary/time-slices.ts';
 /** Consecutive items of a scan. */
 export interface Batch<Item> {
   readonly items: readonly Item[];
-  /** Renews the scan's cluster snapshot, if any. A slow consumer may take longer over a batch than that may stay idle. */
+  /** Renews the scan's cluster snapshot, if any, which could otherwise expire while a slow consumer has the batch. */
   readonly keepAlive: () => void;
 }
 

@@ -92,6 +92,15 @@ export interface BucketScanOptions extends ScanOptions {
   readonly cursor?: string | undefined;
 }
 
+/** The option of `scan`, `page` and `count` that selects records by their content. */
+export interface FilterOptions<Value> {
+  /**
+   * Selects the records for which it returns true; `limit` counts only those. It runs in the client, which reads every
+   * record of the range. If it throws or returns a promise, the call fails with `bad-request` and the record's `key`.
+   */
+  readonly filter?: ((value: Value, key: string) => boolean) | undefined;
+}
+
 /** Options of `page`, besides those that select the records. */
 export interface PageOptions {
   /** Returns the records in descending order. Default: false. */
@@ -99,7 +108,13 @@ export interface PageOptions {
   /** The maximum number of records on the page, at least 1. Default: 100. */
   readonly limit?: number | undefined;
   /**
-   * The `cursor` of the previous page. The options that select and order the records must be the same as for that page.
+   * The maximum number of records to examine, including those that `filter` rejects or `onInvalid` skips. A page that
+   * reaches it is short or empty, and has a cursor. Default with a filter: 1,000, or `limit` if that is greater.
+   * Default without one: `Infinity`.
+   */
+  readonly maxExamined?: number | undefined;
+  /**
+   * The `cursor` of the previous page. The range and the direction must be the same as for that page.
    * Default, also for `null`: the first page.
    */
   readonly cursor?: string | null | undefined;
@@ -341,17 +356,17 @@ export interface Bucket<Output = unknown, Input = Output> {
    * @throws An {@link InvalidValueError} from the iterator at the first invalid value, unless the bucket's `onInvalid`
    *   is `skip` or a function.
    */
-  scan(options?: BucketScanOptions): AsyncIterableIterator<BucketResult<Output>>;
+  scan(options?: BucketScanOptions & FilterOptions<Output>): AsyncIterableIterator<BucketResult<Output>>;
   /**
    * Reads one page of what `scan` returns, and a cursor for the next page.
    *
-   * @throws `bad-request` for a cursor that this query has not returned.
+   * @throws `bad-cursor` for a cursor that this query has not returned.
    */
-  page(options?: BucketRangeOptions & PageOptions): Promise<RecordPage<Output>>;
+  page(options?: BucketRangeOptions & PageOptions & FilterOptions<Output>): Promise<RecordPage<Output>>;
   /** Iterates over the bucket's keys. It reads no values, so it includes the keys whose values are invalid. */
   keys(options?: BucketScanOptions): AsyncIterableIterator<Omit<BucketResult<Output>, 'value'>>;
-  /** Counts what `keys` returns. */
-  count(options?: BucketRangeOptions): Promise<number>;
+  /** Counts what `keys` returns. With a `filter`, it reads the values, and counts what `scan` returns. */
+  count(options?: BucketRangeOptions & FilterOptions<Output>): Promise<number>;
   /**
    * Iterates over the retained changes, newest first. It continues past invalid values, such as those of an earlier
    * schema.

@@ -4,7 +4,8 @@
  * A record's *rank* is its encoded value, followed by its encoded key. It equals the position, except in a unique
  * index, where it also orders the duplicates that unaware writers have stored.
  */
-import { badArgument, swappedBounds } from '../../calls/options/arguments.ts';
+import { describe, swappedBounds } from '../../calls/options/arguments.ts';
+import { badCursor } from '../buckets/read-page.ts';
 import { encodePrefix, encodeText, HIGHEST, LOWEST } from './index-encoding.ts';
 import type { IndexRangeOptions } from './indexes.ts';
 import type { StoredIndex } from './stored-index.ts';
@@ -58,11 +59,14 @@ export function startingWith(start: string): Span {
 }
 
 /** The ranks that follow a cursor, which is a rank or a position. */
-export function spanAfter(cursor: unknown, reverse: boolean): Span {
+export function spanAfter(index: StoredIndex, cursor: unknown, reverse: boolean): Span {
   if (cursor === undefined) return WHOLE_INDEX;
-  if (typeof cursor !== 'string' || !CURSOR.test(cursor))
-    throw badArgument('cursor must be the cursor of a record that this index has returned', cursor);
+  if (!isCursor(cursor)) throw badCursor(index.title, `${describe(cursor)} is not the cursor of a record`);
   return reverse ? { from: LOWEST, to: cursor } : { from: cursor + HIGHEST, to: HIGHEST };
+}
+
+export function isCursor(cursor: unknown): cursor is string {
+  return typeof cursor === 'string' && CURSOR.test(cursor);
 }
 
 export function intersection(a: Span, b: Span): Span {

@@ -1,20 +1,26 @@
 /** Implements `bucket.index(name)`. Stateless. */
-import type { BucketResult } from '../buckets/buckets.ts';
+import type { FilterOptions } from '../buckets/buckets.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { badCursor, readPage } from '../buckets/read-page.ts';
+import type { Examined } from '../buckets/select-records.ts';
+import { countRecords, selectRecords } from '../buckets/select-records.ts';
 import { textDecoder } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions } from '../../calls/key-value.ts';
-import { checkFlag, checkLimit } from '../../calls/options/arguments.ts';
+import { checkFlag } from '../../calls/options/arguments.ts';
+import type { Batch } from '../../keys/reads/batch.ts';
 import { checkBoundTypes } from './bound-types.ts';
 import { findHolder, uniqueEntryKey } from './find-holder.ts';
 import { HEAD_LENGTH, shortened } from './index-encoding.ts';
 import type { IndexRange } from './index-range.ts';
-import { rangeOf, startingWith } from './index-range.ts';
+import { isCursor, rangeOf, startingWith } from './index-range.ts';
 import type { IndexResult, IndexScanOptions, UniqueBucketIndex } from './indexes.ts';
 import type { IndexScan, Match } from './scan-index.ts';
-import { scanIndex } from './scan-index.ts';
+import { scanIndex, scanIndexInBatches } from './scan-index.ts';
 import type { StoredIndex } from './stored-index.ts';
+
+/** A match of a scan that is no count. */
+type RecordMatch<Output> = Match<Output> & Examined<Output>;
 
 export function indexReads<Output>(context: ClientContext, index: StoredIndex<Output>): UniqueBucketIndex<Output> {
   return {
@@ -30,59 +36,81 @@ export function indexReads<Output>(context: ClientContext, index: StoredIndex<Ou
     },
     scan: (options = {}) => recordsIn(context, index, options),
     async page(options = {}) {
-      const { span } = rangeOf(index, options, false);
-      async function* scan(after: Uint8Array | undefined, limit: number) {
+      const { format, title } = index;
+      const query = [index.marker, rangeOf(index, options, false).span];
+      async function* read(after: Uint8Array | undefined, likelyRecords: number) {
         const cursor = after && (await lengthened(context, index, textDecoder.decode(after), options));
-        yield* recordsIn(context, index, { ...options, limit, cursor });
+        yield* readMatches(context, index, { ...options, cursor }, likelyRecords);
       }
-      const positionOf = ({ cursor }: IndexResult<Output>): Uint8Array => Buffer.from(shortened(cursor));
-      return readPage(context, { title: index.title, query: [index.marker, span], scan, positionOf }, options);
+      const positionOf = ({ cursor }: RecordMatch<Output>): Uint8Array => Buffer.from(shortened(cursor));
+      return readPage<Output, RecordMatch<Output>>(
+        context,
+        { format, title, query, read, hasPosition, positionOf },
+        options,
+      );
     },
     async count(options = {}) {
-      const matches = validMatches(context, index, rangeOf(index, options, false), { isCount: true }, options);
+      const { format } = index;
+      if (options.filter !== undefined)
+        return countRecords(format, (likelyRecords) => readMatches(context, index, options, likelyRecords), options);
+      const range = rangeOf(index, options, false);
       let count = 0;
-      while ((await matches.next()).done !== true) count += 1;
+      for await (const { items } of checkedMatches(context, index, range, { isCount: true }, options))
+        for (const { record } of items)
+          if (record instanceof InvalidValueError) format.skip(record);
+          else count += 1;
       return count;
     },
   };
 }
 
-async function* recordsIn<Output>(
+function recordsIn<Output>(
+  context: ClientContext,
+  index: StoredIndex<Output>,
+  options: IndexScanOptions & FilterOptions<Output>,
+): AsyncGenerator<IndexResult<Output>, void, undefined> {
+  const read = (likelyRecords: number) => readMatches(context, index, options, likelyRecords);
+  return selectRecords(index.format, read, options, (record, { cursor }) => ({ ...record, cursor }));
+}
+
+/** Implements `ReadRecords`. */
+function readMatches<Output>(
   context: ClientContext,
   index: StoredIndex<Output>,
   options: IndexScanOptions,
-): AsyncGenerator<IndexResult<Output>, void, undefined> {
+  likelyMatches: number,
+): AsyncIterable<Batch<RecordMatch<Output>>> {
   const reverse = checkFlag('reverse', options.reverse) === true;
-  let left = checkLimit(options.limit);
   const range = rangeOf(index, options, reverse);
-  const span = left === 0 ? { from: '', to: '' } : range.span;
-  const scan = { cursor: options.cursor, reverse, likelyMatches: left };
-  for await (const { record, cursor } of validMatches(context, index, { ...range, span }, scan, options)) {
-    yield { ...(record as BucketResult<Output>), cursor };
-    left -= 1;
-    if (left === 0) return;
-  }
+  const span = likelyMatches === 0 ? { from: '', to: '' } : range.span;
+  const scan = { cursor: options.cursor, reverse, likelyMatches };
+  const batches = checkedMatches(context, index, { ...range, span }, scan, options);
+  return batches as AsyncIterable<Batch<RecordMatch<Output>>>;
 }
 
-/** Treats an invalid record like a bucket's scan. Checks the types of the bounds before the first match. */
-async function* validMatches<Output>(
+/** Checks the types of the bounds before the first valid match. */
+async function* checkedMatches<Output>(
   context: ClientContext,
   index: StoredIndex<Output>,
   { span, bounds }: IndexRange,
   scan: Omit<IndexScan, 'span'>,
   options: GetManyOptions,
-): AsyncGenerator<Match<Output>, void, undefined> {
+): AsyncGenerator<Batch<Match<Output>>, void, undefined> {
   let isChecked = bounds.length === 0;
-  for await (const match of scanIndex(context, index, { ...scan, span }, options)) {
-    if (match.record instanceof InvalidValueError) {
-      index.format.skip(match.record);
-      continue;
+  for await (const batch of scanIndexInBatches(context, index, { ...scan, span }, options)) {
+    const sample = isChecked ? undefined : batch.items.find(({ record }) => !(record instanceof InvalidValueError));
+    if (sample !== undefined) {
+      await checkBoundTypes(context, index, bounds, sample.cursor, options);
+      isChecked = true;
     }
-    if (!isChecked) await checkBoundTypes(context, index, bounds, match.cursor, options);
-    isChecked = true;
-    yield match;
+    yield batch;
   }
   if (!isChecked) await checkBoundTypes(context, index, bounds, undefined, options);
+}
+
+/** An invalid record has only the key of its entry, which may be shortened, or may come from a plain writer. */
+function hasPosition({ record, cursor }: RecordMatch<unknown>): boolean {
+  return !(record instanceof InvalidValueError) || (cursor.length <= HEAD_LENGTH && isCursor(cursor));
 }
 
 /** Undoes `shortened`. The rest of a long cursor matters only among the records that have the same head. */
@@ -95,7 +123,8 @@ async function lengthened(
   if (short.length <= HEAD_LENGTH) return short;
   const head = short.slice(0, HEAD_LENGTH);
   let isAmbiguous = false;
-  for await (const { cursor } of scanIndex(context, index, { span: startingWith(head) }, options)) {
+  const scan = { span: startingWith(head), repeatsRecords: true };
+  for await (const { cursor } of scanIndex(context, index, scan, options)) {
     if (shortened(cursor) === short) return cursor;
     isAmbiguous = true;
   }

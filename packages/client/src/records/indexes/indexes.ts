@@ -1,7 +1,7 @@
 /**
  * The public interface of a bucket's indexes.
  */
-import type { Bucket, BucketEntry, BucketResult, PageOptions, RecordPage } from '../buckets/buckets.ts';
+import type { Bucket, BucketEntry, BucketResult, FilterOptions, PageOptions, RecordPage } from '../buckets/buckets.ts';
 import type { CallOptions, GetManyOptions } from '../../calls/key-value.ts';
 import type { ReindexProgress } from './reindex-progress.ts';
 
@@ -125,19 +125,19 @@ export interface BucketIndex<Output, Key = IndexValue> {
    * @throws An {@link InvalidValueError} at an invalid record in the range, unless the bucket's `onInvalid` is `skip`
    *   or a function.
    */
-  scan(options?: IndexScanOptions<Key>): AsyncIterableIterator<IndexResult<Output>>;
+  scan(options?: IndexScanOptions<Key> & FilterOptions<Output>): AsyncIterableIterator<IndexResult<Output>>;
   /**
    * Reads one page of what `scan` returns, and a cursor for the next page. A record with several values in the range is
    * on one page only.
    *
-   * @throws `bad-request` for a cursor that this query has not returned, or that is no longer valid.
+   * @throws `bad-cursor` for a cursor that this query has not returned, or that is no longer valid.
    */
-  page(options?: IndexRangeOptions<Key> & PageOptions): Promise<RecordPage<Output>>;
+  page(options?: IndexRangeOptions<Key> & PageOptions & FilterOptions<Output>): Promise<RecordPage<Output>>;
   /**
-   * Counts the records that `scan` would return. Where it can, it trusts the writer of a record and reads no value, so
-   * it may include records that this bucket's schema rejects.
+   * Counts the records that `scan` would return. Without a `filter`, it trusts the writer of a record where it can and
+   * reads no value, so it may include records that this bucket's schema rejects.
    */
-  count(options?: IndexRangeOptions<Key>): Promise<number>;
+  count(options?: IndexRangeOptions<Key> & FilterOptions<Output>): Promise<number>;
 }
 
 /** An index in which at most one record has each value. */

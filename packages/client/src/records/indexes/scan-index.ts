@@ -8,11 +8,14 @@
 import type { IndexEntry } from '@kvorum/common/internal';
 import type { BucketResult } from '../buckets/buckets.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
+import { timeSlice } from '../../calls/boundary/time-slices.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions } from '../../calls/key-value.ts';
 import { keyRange } from '../../calls/options/arguments.ts';
+import type { Batch } from '../../keys/reads/batch.ts';
+import { itemsOf } from '../../keys/reads/batch.ts';
 import type { AskForPage } from '../../keys/reads/scan.ts';
-import { scanGroups } from '../../keys/reads/scan.ts';
+import { scanBatches } from '../../keys/reads/scan.ts';
 import { HEAD_LENGTH, HIGHEST, parseValue } from './index-encoding.ts';
 import type { Span } from './index-range.ts';
 import { includes, intersection, rankOf, spanAfter } from './index-range.ts';
@@ -35,6 +38,8 @@ export interface IndexScan {
   readonly likelyMatches?: number;
   /** Whether a match needs no `record`. The scan then trusts the entry lists. */
   readonly isCount?: boolean;
+  /** Whether a record is a match at each of its positions, instead of only at the first. */
+  readonly repeatsRecords?: boolean;
 }
 
 export interface Match<Output> {
@@ -50,33 +55,47 @@ interface Ranked<Output> extends Omit<Match<Output>, 'cursor'> {
   readonly rank: string;
 }
 
-/** A look-up knows the marks of its own groups only, so after a split a new one continues behind the last match. */
+/** Like `scanIndexInBatches`, one match at a time. */
 export function scanIndex<Output>(
   context: ClientContext,
   index: StoredIndex<Output>,
   scan: IndexScan,
   options: GetManyOptions,
 ): AsyncGenerator<Match<Output>, void, undefined> {
+  return itemsOf(scanIndexInBatches(context, index, scan, options), (match) => match);
+}
+
+/** A look-up knows the marks of its own groups only, so after a split a new one continues behind the last match. */
+export function scanIndexInBatches<Output>(
+  context: ClientContext,
+  index: StoredIndex<Output>,
+  scan: IndexScan,
+  options: GetManyOptions,
+): AsyncGenerator<Batch<Match<Output>>, void, undefined> {
   const yielded = new Set<string>();
   let { cursor } = scan;
   return resumeAfterSplit(async function* () {
-    const span = intersection(scan.span, spanAfter(cursor, scan.reverse === true));
+    const span = intersection(scan.span, spanAfter(index, cursor, scan.reverse === true));
     const positions = positionsIn(index, span);
     const lookUp = await LookUp.open(context, index, (_, position) => includes(positions, position), options);
+    const keepAlive = (): void => lookUp.source.keepAlive();
     try {
       if (span.from >= span.to) return void (await lookUp.checkBuilt());
       for await (const leads of batchesOf(index, leadsIn(lookUp, positions, scan), scan.likelyMatches)) {
+        await timeSlice();
         lookUp.reportMissingEntries(leads);
         // A record with many values has as many leads, and each confirmation computes all of its positions.
         const open = leads.filter(({ key }) => !yielded.has(key));
+        const items: Match<Output>[] = [];
         for (const match of await matchesOf(lookUp, open, scan, span)) {
           if (yielded.has(match.key)) continue;
-          yielded.add(match.key);
+          if (scan.repeatsRecords !== true) yielded.add(match.key);
           // The entry of an invalid record may not tell its exact position.
           if (!(match.record instanceof InvalidValueError)) ({ cursor } = match);
-          lookUp.source.keepAlive();
-          yield match;
+          items.push(match);
         }
+        keepAlive();
+        yield { items, keepAlive };
       }
     } finally {
       lookUp.close();
@@ -94,7 +113,7 @@ async function* leadsIn(
   lookUp: LookUp<unknown>,
   { from, to }: Span,
   { reverse = false, likelyMatches = Infinity, isCount = false }: IndexScan,
-): AsyncGenerator<Lead, void, undefined> {
+): AsyncGenerator<Lead[], void, undefined> {
   const { index } = lookUp;
   const partitions = Partition.all(lookUp.source.layout, lookUp.groups);
   const range = keyRange({
@@ -104,7 +123,7 @@ async function* leadsIn(
   const ask: AskForPage<IndexEntry> = ({ group }, query) => lookUp.page(group, query, isCount ? 'listed' : 'records');
   // The scan may meet the entry of its cursor, and a batch ends only when the lead after it is known.
   const start = () =>
-    scanGroups(partitions, ask, { range, reverse, limit: Infinity, likelyKeys: likelyMatches + 2 }, 'values');
+    scanBatches(partitions, ask, { range, reverse, limit: Infinity, likelyKeys: likelyMatches + 2 }, 'values');
   let entries = start();
   let next = await entries.next();
   if (!(await lookUp.catchUp())) {
@@ -119,31 +138,36 @@ async function* leadsIn(
     // A record that has only now come to a position behind the scan did not have it throughout.
     const found = lookUp.takeCandidates().filter((lead) => previous === undefined || order(previous, lead) <= 0);
     if (found.length > 0) candidates = [...candidates, ...found].sort((a, b) => order(b, a));
-    const lead = next.done === true ? undefined : leadOf(index, next.value);
-    while (candidates.length > 0 && (lead === undefined || order(candidates.at(-1) as Lead, lead) <= 0))
-      yield candidates.pop() as Lead;
-    if (lead === undefined) return;
-    previous = lead;
-    yield lead;
+    if (next.done === true) break;
+    const leads: Lead[] = [];
+    for (const entry of next.value) {
+      const lead = leadOf(index, entry);
+      while (candidates.length > 0 && order(candidates.at(-1) as Lead, lead) <= 0) leads.push(candidates.pop() as Lead);
+      leads.push(lead);
+    }
+    previous = leads.at(-1);
+    yield leads;
   }
+  yield candidates.reverse();
 }
 
 /** Leads with the same head are in no order, so they share a batch. */
 async function* batchesOf(
   index: StoredIndex,
-  leads: AsyncIterable<Lead>,
+  runs: AsyncIterable<readonly Lead[]>,
   firstSize = Infinity,
 ): AsyncGenerator<Lead[], void, undefined> {
   let batch: Lead[] = [];
   let size = Math.min(firstSize, READS_AT_ONCE);
-  for await (const lead of leads) {
-    if (batch.length >= size && headOf(index, lead) !== headOf(index, batch.at(-1) as Lead)) {
-      yield batch;
-      batch = [];
-      size = READS_AT_ONCE;
+  for await (const leads of runs)
+    for (const lead of leads) {
+      if (batch.length >= size && headOf(index, lead) !== headOf(index, batch.at(-1) as Lead)) {
+        yield batch;
+        batch = [];
+        size = READS_AT_ONCE;
+      }
+      batch.push(lead);
     }
-    batch.push(lead);
-  }
   yield batch;
 }
 
