@@ -94,6 +94,7 @@ export { UniqueViolationError } from './records/indexes/unique-violation-error.t
 export type { Codec } from './records/buckets/codecs.ts';
 export { bytes, json, richJson, text } from './records/buckets/codecs.ts';
 export { DELETE, type Deletion } from './records/buckets/deletion.ts';
+export type { MigrateOptions, MigrationProgress, MigrationStep } from './records/buckets/migrations.ts';
 export { InvalidValueError } from './records/buckets/invalid-value-error.ts';
 export type { SchemaIssue, SchemaResult, StandardSchema } from './records/buckets/standard-schema.ts';
 export type {

@@ -111,6 +111,7 @@ const calls: Calls = {
   'bucket.watch': (options) => bucket.watch(options),
   'bucket.revert': (options) => bucket.revert('k', 1, options),
   'bucket.clear': (options) => bucket.clear(options),
+  'bucket.migrate': (options) => bucket.migrate({}, options),
   'indexed.touch': (options) => indexed.touch('k', 1000, options),
   'index.getAll': (options) => index.getAll('a', options),
   'index.count': (options) => index.count(options),

@@ -133,6 +133,7 @@ const bucketRows: Rows<BucketCalls> = {
   touch: { at: 2, options: repeatable, key: first, writes: 'keys' },
   persist: { at: 1, options: repeatable, key: first, writes: 'keys' },
   clear: { at: 0, options: deletion, key: wholeBucket, writes: 'keys' },
+  migrate: { at: 1, options: { onProgress: true, ...call }, writes: 'keys' },
   reindex: { at: 0, options: { drop: true, onProgress: true, ...call }, key: wholeBucket, writes: 'keys' },
 
   history: { at: 0, options: history, kind: 'iterator', key: wholeBucket },

@@ -50,7 +50,7 @@ import type { TouchResult, TtlResult } from '../keys/writes/key-expiry.ts';
 import type { DeletePrefixOptions, DeletePrefixResult } from '../keys/writes/prefix-deletion.ts';
 import { checkCounterExpiry, checkExpiry } from '../keys/writes/write-options.ts';
 import type { FormatOptions } from '../records/buckets/bucket-format.ts';
-import { BucketFormat, registerFormat } from '../records/buckets/bucket-format.ts';
+import { BucketFormat, formatOf, registerFormat } from '../records/buckets/bucket-format.ts';
 import { decodeChange } from '../records/buckets/bucket-history.ts';
 import { DecodedMirror } from '../records/buckets/bucket-mirror.ts';
 import { BucketWatch } from '../records/buckets/bucket-watch.ts';
@@ -73,12 +73,14 @@ import type {
 import { CheckedPut, Condition, GivenValue, timeLeftOf } from '../records/buckets/conditions.ts';
 import type { Deletion } from '../records/buckets/deletion.ts';
 import { DELETE } from '../records/buckets/deletion.ts';
+import { migrateBucket } from '../records/migrations/migrate.ts';
+import type { MigrateOptions, MigrationProgress, MigrationStep } from '../records/buckets/migrations.ts';
 import { readPage } from '../records/buckets/read-page.ts';
 import type { StoredRecord } from '../records/buckets/read-records.ts';
 import { readRecords } from '../records/buckets/read-records.ts';
 import { countRecords, selectRecords } from '../records/buckets/select-records.ts';
 import { afterWrite } from '../calls/boundary/after-write.ts';
-import { BucketIndexes, indexNamed, registerIndexes } from '../records/indexes/bucket-indexes.ts';
+import { BucketIndexes, indexesOf, indexNamed, registerIndexes } from '../records/indexes/bucket-indexes.ts';
 import { indexReads } from '../records/indexes/index-reads.ts';
 import type { IndexedBucket, ReindexOptions, ReindexResult, UniqueBucketIndex } from '../records/indexes/indexes.ts';
 import { KeySource } from '../records/indexes/key-source.ts';
@@ -316,6 +318,10 @@ class ClientBucket<Output, Input> implements IndexedBucket<Output, Input> {
       KeySource.use(this.#scope.context, { signal, timeoutMs, onServed }, deleteEntries),
     );
     return result;
+  }
+
+  async migrate(steps: Record<string, MigrationStep>, options: MigrateOptions = {}): Promise<MigrationProgress> {
+    return migrateBucket({ scope: this.#scope, format: formatOf(this.raw), indexes: indexesOf(this) }, steps, options);
   }
 
   readonly index = (name: string): UniqueBucketIndex<Output> => {

@@ -48,6 +48,7 @@ it.each(Object.entries(enclosers))('refuses every write inside the function of %
       () => bucket.persist('k'),
       () => bucket.revert('k', version),
       () => bucket.clear(),
+      () => bucket.migrate({}),
       () => view.atomic().in(bucket).put('k', 2).commit(),
     ]),
     () => buckets[1].reindex(),

@@ -113,7 +113,7 @@ const LAYERS = {
   ],
   'client/src/keys': ['reads', 'writes', 'key-calls.ts'],
   'client/src/coordination': ['watch', 'leases', 'locks'],
-  'client/src/records': ['buckets', 'indexes', 'transactions'],
+  'client/src/records': ['buckets', 'indexes', 'transactions', 'migrations'],
   'client/src/cluster': ['cluster.ts', 'status', 'changes', 'access', 'usage'],
   'client/src/core': [
     'steps',

@@ -28,6 +28,7 @@ import type { DeletePrefixOptions, DeletePrefixResult } from '../../keys/writes/
 import type { Codec } from './codecs.ts';
 import type { Deletion } from './deletion.ts';
 import type { InvalidValueError } from './invalid-value-error.ts';
+import type { MigrateOptions, MigrationProgress, MigrationStep } from './migrations.ts';
 import type { StandardSchema } from './standard-schema.ts';
 
 /** Options of {@link Client.bucket}. */
@@ -391,6 +392,20 @@ export interface Bucket<Output = unknown, Input = Output> {
    * @throws The errors of {@link Client.deletePrefix}. Once a key has been deleted, their outcome is `unknown`.
    */
   clear(options?: Omit<DeletePrefixOptions, 'all'>): Promise<DeletePrefixResult>;
+  /**
+   * Passes each record through each named step, in the order given, once for all calls and instances. The store keeps
+   * the progress, so a call resumes where another has stopped. Other writers carry on, so a step must leave a record of
+   * the new shape alone. The last step's result is validated and indexed, and keeps the record's TTL.
+   *
+   * @returns What this call has done, once every step has passed every record.
+   * @throws An {@link InvalidValueError} for the first record that cannot be decoded, for which a step fails, or whose
+   *   result is invalid; a {@link UniqueViolationError}. The records before it are migrated.
+   * @example
+   * ```ts
+   * await orders.migrate({ 'add-cents': (order) => ({ cents: order.price * 100, ...order }) });
+   * ```
+   */
+  migrate(steps: Readonly<Record<string, MigrationStep>>, options?: MigrateOptions): Promise<MigrationProgress>;
   /**
    * Watches a key, a prefix or the whole bucket, like {@link Client.watch}. A value that fails the codec or schema
    * yields an `invalid` event, and the watch continues.

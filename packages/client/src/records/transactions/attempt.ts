@@ -171,7 +171,7 @@ export class Attempt<Result> implements Transaction, BodyRun<Result> {
   }
 
   /** Takes over the operations of a command, in place of a body's writes. */
-  adopt({ checks, operations }: AtomicCommand, indexed: IndexedRecords): void {
+  adopt({ checks, operations }: Pick<AtomicCommand, 'checks' | 'operations'>, indexed: IndexedRecords): void {
     const absences = checks.filter((check) => check.type === 'version' && check.version === 0);
     this.#requiredAbsent = new Set(absences.map(({ key }) => bytesToMapKey(key)));
     for (const operation of operations) this.#buffer(operation);
