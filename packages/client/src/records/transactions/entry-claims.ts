@@ -56,6 +56,7 @@ export class EntryClaims {
       adds ? prepareToAdd(this.#source, change.indexes, index, newEntries) : () => [],
       Promise.all(uniqueEntries.map(this.#read)),
     ]);
+    if (!index.isUnique) return moves.map((move) => this.#assignUnread(move));
     return Promise.all(moves.map((move) => this.#assign(move, possibleHolders)));
   }
 
@@ -69,6 +70,13 @@ export class EntryClaims {
     return entryKeys;
   }
 
+  /** The key of an entry that is not unique has its record's key, so no other record competes for it. */
+  #assignUnread(move: RecordMove): Assignment {
+    const { change, index, from, to } = move;
+    const held = Array.from(to, (entryKey) => ({ entryKey, isOwn: from.has(entryKey) }));
+    return { change, index, from, to, held, left: [...from].filter((entryKey) => !this.#claimants.has(entryKey)) };
+  }
+
   async #assign(move: RecordMove, possibleHolders: PossibleHolders): Promise<Assignment> {
     const [entered, left] = await Promise.all([
       Promise.all(Array.from(move.to, (entryKey) => this.#enter(move, entryKey, possibleHolders))),
@@ -80,14 +88,13 @@ export class EntryClaims {
   /** Returns the entry if it is to be deleted. */
   async #leave({ change, index }: RecordMove, entryKey: string): Promise<string[]> {
     if (this.#claimants.has(entryKey)) return [];
-    const entry = index.isUnique ? await this.#read(entryKey) : undefined;
+    const entry = await this.#read(entryKey);
     return entry === undefined || index.holderIn(entry.value) === change.key ? [entryKey] : [];
   }
 
   /** Returns the entry if the record gets it. */
   async #enter(move: RecordMove, entryKey: string, possibleHolders: PossibleHolders): Promise<Assignment['held']> {
     const isKept = move.from.has(entryKey);
-    if (!move.index.isUnique) return [{ entryKey, isOwn: isKept }];
     const entry = await this.#read(entryKey);
     const named = entry === undefined ? [] : [move.index.holderIn(entry.value)];
     if (isKept && named[0] === move.change.key) return [{ entryKey, isOwn: true }];

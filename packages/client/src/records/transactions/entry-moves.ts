@@ -1,6 +1,7 @@
 /** Finds the entries that a record has before and after the writes of a transaction. Stateless. */
 import type { Expiry, TransactionOperation, Versioned } from '@kvorum/common';
 import { KEEP_EXPIRY, NO_EXPIRY } from '@kvorum/common';
+import type { BucketEntry } from '../buckets/buckets.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import type { IndexedRecord } from './indexed-records.ts';
 import { valueAfter } from './steps.ts';
@@ -40,14 +41,27 @@ export async function readChange(read: CheckedRead, record: WrittenRecord): Prom
   const before = await read(indexes.format.fullKey(key));
   const after = writes.reduce(valueAfter, before?.value);
   const targets = after && (await entriesOfValue(indexes, key, after, isTouch ? before : undefined));
-  const moves = indexes.all.map(async (index): Promise<Move> => {
-    const located = await index.locate(key, before);
-    // The entries of an invalid record are unknown. Only its entry list can release them.
-    const from = located instanceof InvalidValueError ? undefined : located?.positions;
-    return { index, from: new Set(from?.keys()), to: new Set(targets?.get(index)) };
+  const old = before && (await indexes.format.validating.entryOrError(key, before));
+  const moves = indexes.all.map((index): Move => {
+    return { index, from: new Set(entriesOfStored(index, old, before)), to: new Set(targets?.get(index)) };
   });
   const [existed, exists] = [before !== undefined, after !== undefined];
-  return { ...record, existed, exists, expiry: expiryAfter(existed, writes), isTouch, moves: await Promise.all(moves) };
+  return { ...record, existed, exists, expiry: expiryAfter(existed, writes), isTouch, moves };
+}
+
+/** The entries of an invalid record are unknown. Only its entry list can release them. */
+function entriesOfStored(
+  index: StoredIndex,
+  record: BucketEntry<unknown> | InvalidValueError | undefined,
+  stored: Versioned | undefined,
+): Iterable<string> {
+  if (record === undefined || record instanceof InvalidValueError) return [];
+  try {
+    return index.positionsOf(record.key, record.value, stored).keys();
+  } catch (error) {
+    if (error instanceof InvalidValueError) return [];
+    throw error;
+  }
 }
 
 /** Returns the entry keys of a value in each index. `stored` is undefined for a value that is about to be written. */
