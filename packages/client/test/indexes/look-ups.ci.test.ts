@@ -249,6 +249,8 @@ describe.each([1, 4] as const)('with %i partitions', (partitions) => {
   it('ask each partition at most once while nothing is marked', async () => {
     const { users, email, team } = await setUp();
     await users.put('ada', { email: 'a', team: 'x' });
+    // The first look-up of a client learns the type of the index's values.
+    await Promise.all([email.get('b'), team.getAll('y')]);
     expect(await requestsOf(() => email.get('b'))).toHaveLength(partitions);
     expect(await requestsOf(() => team.getAll('y'))).toHaveLength(partitions);
     // The record may be in another partition than its entry.

@@ -131,7 +131,7 @@ describe("a page's cursor", () => {
   });
 });
 
-describe('a bound of another type', () => {
+describe('a value or bound of another type', () => {
   async function indexOf(...values: unknown[]) {
     const bucket = newBucket({ codec: richJson(), indexes: { at: { key: (row) => row.at } } });
     for (const [key, at] of values.entries()) await bucket.put(String(key), { at });
@@ -153,8 +153,26 @@ describe('a bound of another type', () => {
       await expect(call()).rejects.toMatchObject(refusal('bad-request', message));
   });
 
+  it.each([
+    [5, '5', /the value is a string, but the index "at".* holds numbers; pass a number/],
+    [['a', 5], 'a', /the value is a string.* holds tuples/],
+    ['a', ['a'], /the value is a tuple/],
+    [['a', 5], ['a', '5'], /part 2 of the value is a string.* holds numbers there/],
+    [['a', 5], ['a'], /shorter tuple.*option prefix/],
+    [['a', 5], ['a', 5, 6], /longer tuple.*leave out part 3/],
+  ])('is refused for %o with the value %o', async (at, value, message) => {
+    const bucket = newBucket({ indexes: { at: { unique: true, key: (row) => row.at } } });
+    await bucket.put('only', { at });
+    const index = bucket.index('at');
+    const inTransaction = () => client.transaction((tx) => tx.in(bucket).index('at').get(value));
+    for (const call of [() => index.get(value), () => index.getAll(value), () => index.count({ value }), inTransaction])
+      await expect(call()).rejects.toMatchObject(refusal('bad-request', message));
+  });
+
   it('is accepted if the index is empty, or also holds its type', async () => {
     expect(await (await indexOf()).count({ from: 1 })).toBe(0);
+    expect(await (await indexOf(['a'], ['a', 1], ['a', 1, 2])).getAll(['a', 2])).toEqual([]);
+    expect(await (await indexOf(['a'])).count({ from: ['a', 1] })).toBe(0);
     const mixed = await indexOf(1, 'a', ['colour', 'red'], ['size', 5]);
     expect(await keysOf(mixed.scan({ from: 0, to: 'b' }))).toEqual(['0', '1']);
     expect(await keysOf(mixed.scan({ prefix: 'z' }))).toEqual([]);

@@ -18,9 +18,9 @@ export interface Span {
   readonly to: string;
 }
 
-/** A prefix or a bound of a range. */
+/** The value, the prefix or a bound of a range. */
 export interface Bound {
-  readonly name: 'prefix' | 'from' | 'to';
+  readonly name: 'value' | 'prefix' | 'from' | 'to';
   readonly encoded: string;
 }
 
@@ -43,7 +43,7 @@ export function rangeOf(index: StoredIndex, options: IndexRangeOptions, reverse:
   if (reverse && between.from > between.to) throw swappedBounds();
   const value = 'value' in options ? index.encodeArgument('the value', options.value) : undefined;
   const starts = [prefix, value].filter((start) => start !== undefined);
-  const bounds = Object.entries({ prefix, from, to }).filter(([, encoded]) => encoded !== undefined);
+  const bounds = Object.entries({ value, prefix, from, to }).filter(([, encoded]) => encoded !== undefined);
   return {
     span: starts.map(startingWith).reduce(intersection, between),
     bounds: bounds.map(([name, encoded]) => ({ name, encoded }) as Bound),

@@ -9,7 +9,7 @@ import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions } from '../../calls/key-value.ts';
 import { checkFlag } from '../../calls/options/arguments.ts';
 import type { Batch } from '../../keys/reads/batch.ts';
-import { checkBoundTypes } from './bound-types.ts';
+import { checkBoundTypes, checkValueType } from './bound-types.ts';
 import { findHolder, uniqueEntryKey } from './find-holder.ts';
 import { HEAD_LENGTH, shortened } from './index-encoding.ts';
 import type { IndexRange } from './index-range.ts';
@@ -27,6 +27,7 @@ export function indexReads<Output>(context: ClientContext, index: StoredIndex<Ou
     async get(value, options = {}) {
       const holder = await findHolder(context, index, uniqueEntryKey(index, value, 'use getAll(value)'), options);
       if (holder instanceof InvalidValueError) throw holder;
+      await checkValueType(context, index, value, holder !== undefined, options);
       return holder;
     },
     async getAll(value, options = {}) {

@@ -88,8 +88,8 @@ export interface IndexPageOptions extends GetManyOptions {
 }
 
 /**
- * Selects the records of an index. The conditions combine; without any, they select the whole index. A prefix or bound
- * is refused with `bad-request` if the index holds values, but none of its type.
+ * Selects the records of an index. The conditions combine; without any, they select the whole index. A value, prefix or
+ * bound is refused with `bad-request` if the index holds values, but none of its type.
  */
 export interface IndexRangeOptions<Key = IndexValue> extends GetManyOptions {
   /** Selects the records that have this value. `undefined` is refused, so that a missing value does not select all. */
@@ -147,7 +147,8 @@ export interface UniqueBucketIndex<Output, Key = IndexValue> extends BucketIndex
    * index has stored a duplicate, it returns the first holder.
    *
    * @returns The record, or `undefined` if no record has the value.
-   * @throws An {@link InvalidValueError} if the record fails the codec, the schema or the index's function.
+   * @throws An {@link InvalidValueError} if the record fails the codec, the schema or the index's function;
+   *   `bad-request` if the index holds values, but none of this type or tuple length.
    */
   get(value: Key, options?: GetManyOptions): Promise<BucketResult<Output> | undefined>;
 }

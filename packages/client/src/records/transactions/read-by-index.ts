@@ -8,6 +8,7 @@
 import type { Versioned } from '@kvorum/common';
 import type { BucketEntry } from '../buckets/buckets.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
+import { checkValueType } from '../indexes/bound-types.ts';
 import { findHolder, uniqueEntryKey } from '../indexes/find-holder.ts';
 import { rangeOf } from '../indexes/index-range.ts';
 import type { IndexValue } from '../indexes/indexes.ts';
@@ -51,6 +52,7 @@ export async function readByIndex<Output>(
   if (holder === undefined && suggested !== undefined)
     holder = await holderAmong(await allHolders(reader, index, value));
   if (holder === undefined && invalid !== undefined) throw invalid;
+  await checkValueType(context, index, value, (holder ?? suggested) !== undefined, options);
   return holder;
 }
 
