@@ -60,10 +60,10 @@ async function expectIntact(client, name = 'users'): Promise<void> {
   await eventually(async () => expect(await entriesOf(client, name)).toHaveLength(needed));
 }
 
-/** The first look-ups start the migration, with whose end the guarantees begin. */
-async function expectMigration(client): Promise<void> {
+/** The first look-ups are right already, and start the build. */
+async function expectRebuild(client): Promise<void> {
   const users = usersOf(client);
-  await Promise.all([users.index('email').get('nobody'), users.index('team').getAll('none')]);
+  await expectLookUps(client);
   await verified(client, users);
   await expectIntact(client);
   await client.bucket('users').put('unaware', { email: 'unaware', team: 'red' });
@@ -106,7 +106,7 @@ describe.each(sampleOf([1, 4], 2))('with %i partitions', (partitions) => {
     await source.client.bucket('users').put('unsettled', { email: 'new', team: 'red' });
     const file = await fileOf((await run(source.client, 'export')).out);
     expect(await run(target.client, 'import', file)).toMatchObject({ status: 0 });
-    await expectMigration(target.client);
+    await expectRebuild(target.client);
   });
 
   it.each(['users/ --overwrite --delete', 'users', 'users --overwrite --delete'])(
@@ -172,7 +172,7 @@ describe.each(sampleOf([1, 4], 2))('with %i partitions', (partitions) => {
     await eventually(async () => expect((await registrationOf(client, usersOf(client))).states).toEqual(['absent']));
     await expectIntact(client);
     expect(await client.revertPrefix('users', { to })).toMatchObject({ skipped: 0 });
-    await expectMigration(client);
+    await expectRebuild(client);
   });
 
   it('a deletePrefix over the entries alone', async () => {
@@ -191,7 +191,7 @@ describe.each(sampleOf([1, 4], 2))('with %i partitions', (partitions) => {
       await client.deletePrefix('', { all: true });
     }
     expect(await run(client, 'restore', await source.backUp())).toMatchObject({ status: 0 });
-    await expectMigration(client);
+    await expectRebuild(client);
   });
 
   it('a resumed restore of version 8 with --restart-ttls, beside a service that calls reindex()', async () => {
@@ -214,7 +214,7 @@ describe.each(sampleOf([1, 4], 2))('with %i partitions', (partitions) => {
 
     expect(await usersOf(client).reindex()).toMatchObject({ records: 0, deleted: 0 });
     expect(await run(client, 'restore', file, '--restart-ttls')).toMatchObject({ status: 0 });
-    await expectMigration(client);
+    await expectRebuild(client);
     for (const entry of await entriesOf(client, 'users')) {
       const holder = (await client.get(entry)).text;
       const [ofEntry, ofRecord] = await Promise.all([client.ttl(entry), client.ttl(`users/${holder}`)]);

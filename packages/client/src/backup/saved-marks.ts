@@ -2,9 +2,9 @@
  * Carries the marks of indexes through a backup, so that the records that were unsettled are unsettled again after a
  * restore. Stateless.
  *
- * A restore registers only the indexes that had marks. It verifies none, and so each index migrates like one of an
- * older release, which also gives it entry lists and deletes the entries that were orphans. A superfluous mark costs a
- * client one read.
+ * A restore registers only the indexes that had marks. It verifies none, and so the first use builds each index
+ * again, which also gives it entry lists and deletes the entries that were orphans. A superfluous mark costs a client
+ * one read.
  */
 import type { GroupId, Layout, TransactionOperation } from '@kvorum/common';
 import { groupOfKey } from '@kvorum/common';

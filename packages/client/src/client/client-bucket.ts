@@ -135,7 +135,7 @@ class ClientBucket<Output, Input> implements IndexedBucket<Output, Input> {
       typeof key === 'string' ? `${name}/${key}` : undefined,
     );
     if (options.indexes === undefined) return;
-    this.#indexes = new BucketIndexes(scope.context, this.#format, options.indexes);
+    this.#indexes = new BucketIndexes(this.#format, options.indexes);
     if (this.#indexes.all.length === 0) return;
     this.#commitOf = indexedWrites(scope, updates, this.#indexes);
     registerIndexes(this, this.#indexes);

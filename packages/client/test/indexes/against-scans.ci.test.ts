@@ -63,12 +63,7 @@ async function perform(client: Client, users: IndexedBucket<User>, { kind, key, 
       if (past !== undefined) await users.revert(key, past.version);
     },
   };
-  const expected = [
-    'unique-violation',
-    'already-exists',
-    'index-not-built',
-    ...(kind === 'revert' ? ['conflict', 'not-in-history'] : []),
-  ];
+  const expected = ['unique-violation', 'already-exists', ...(kind === 'revert' ? ['conflict', 'not-in-history'] : [])];
   await calls[kind]!().catch((error: { code: string }) => {
     if (!expected.includes(error.code)) throw error as unknown;
   });
@@ -131,7 +126,7 @@ async function run(seed: number, rounds: number, stepsPerClient: number): Promis
       for (const [number, each] of steps.entries()) {
         if (at === 0 && number === stepsPerClient / 2) cluster.kill(victim);
         await perform(client, buckets[at]!, each);
-        if (round > 0) expect((await users.index('email').get(STEADY.email))?.key).toBe('steady');
+        expect((await users.index('email').get(STEADY.email))?.key).toBe('steady');
       }
     };
     // Only the first round has records without entries. The odd rounds show that writers keep up without a reindex.

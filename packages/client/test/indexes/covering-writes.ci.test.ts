@@ -4,7 +4,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { Client } from '../../src/index.ts';
 import { createIdempotencyKey } from '../../src/index.ts';
 import { collect, refusal, sharedCluster } from '../shared-cluster.ts';
-import { entriesOf, indexes, keysOf } from './support.ts';
+import { entriesOf, indexes, keysOf, refuseRegistrations } from './support.ts';
 import { Partition } from '../../src/partitions/partition.ts';
 
 const cluster = await sharedCluster();
@@ -280,12 +280,14 @@ describe('a put in a bucket within one partition', () => {
     expect(await users.count()).toBe(1);
   });
 
-  it('is a transaction while the index is not built, and is not rejected each time', async () => {
-    const users = newBucket();
+  it('is a transaction while the index is not ready, and is not rejected each time', async () => {
+    await using other = await cluster.connect();
+    refuseRegistrations(other);
+    const users = other.bucket(newBucket().name, { indexes });
     await client.bucket(users.name).put('ada', user('a'));
     await expect(users.put('ben', user('a'))).rejects.toMatchObject(taken('ben', 'ada'));
     await users.put('ben', user('b'));
-    const requests = await requestsOf(client, () => users.put('ben', user('c')));
+    const requests = await requestsOf(other, () => users.put('ben', user('c')));
     expect(requests.filter((type) => type === 'atomic')).toHaveLength(1);
     expect(await entriesOf(client, users.name)).toHaveLength(2);
   });

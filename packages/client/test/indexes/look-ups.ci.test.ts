@@ -294,12 +294,12 @@ describe.each([1, 4] as const)('with %i partitions', (partitions) => {
     expect(warnings).toEqual([expect.stringMatching(/"team".*new name/)]);
   });
 
-  it('migrate an index that is built but not registered', async () => {
+  it('do not rely on an index that is built but not registered', async () => {
     const { client, name } = await setUp();
     await client.put(`${name}-old#index#uemail,`, 'built');
     await client.put(`${name}-old/ada`, '{"email":"a"}');
     const email = client.bucket(`${name}-old`, { indexes }).index('email');
-    await eventually(async () => expect((await email.get('a'))?.key).toBe('ada'));
+    expect((await email.get('a'))?.key).toBe('ada');
   });
 });
 

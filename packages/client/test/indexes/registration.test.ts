@@ -1,6 +1,6 @@
 /** A registration that is interrupted or refused leaves nothing behind. */
 import { groupOfKey, KvorumError } from '@kvorum/common';
-import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 import { eventually, registrationOf } from '@kvorum/test-support/indexes';
 import { startTestCluster } from '@kvorum/testing';
 import { indexes as all } from './support.ts';
@@ -42,14 +42,12 @@ it.each(['home', 'others'] as const)('the servers finish a drop that fails in %s
   await expectUnregistered(where);
 });
 
-it('an index works with a warning if a partition has no memory for it', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  onTestFinished(() => warn.mockRestore());
+it('an index works without a registration if a partition has no memory for it', async () => {
   const refusal = new KvorumError('too-large', 'the leader is out of memory', { reason: 'table-full' });
   await using other = await failing('index-register', 'others', refusal);
   const users = other.bucket('full', { indexes });
   await users.put('ada', { email: 'a' });
-  expect(await users.index('email').get('a')).toMatchObject({ key: 'ada' });
-  expect(warn.mock.calls.map(([, { code }]) => code)).toEqual(['KVORUM_INDEX_UNREGISTERED']);
+  await expect(users.reindex()).rejects.toMatchObject({ code: 'too-large', reason: 'table-full' });
+  expect(await users.index('email').getAll('a')).toMatchObject([{ key: 'ada' }]);
   await expectUnregistered('full');
 });

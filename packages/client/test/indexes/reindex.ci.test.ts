@@ -1,12 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { KeySource } from '../../src/records/indexes/key-source.ts';
+import { registrationOf } from '@kvorum/test-support/indexes';
 import { richJson } from '../../src/index.ts';
-import { collect, refusal, sharedCluster } from '../shared-cluster.ts';
+import { collect, sharedCluster } from '../shared-cluster.ts';
 import { entriesOf, indexes, keysOf, schema } from './support.ts';
 
 const { client } = await sharedCluster();
-const notBuilt = refusal('index-not-built', /reindex\(\)/);
 
 /** Writes records past the indexes, and returns the bucket with them. */
 async function existing(name: string, records: Record<string, object>) {
@@ -21,41 +20,15 @@ function recordRequests() {
   return () => submit.mock.calls.map(([operation]) => operation);
 }
 
-describe('an index that is not built', () => {
-  it('refuses look-ups, takes writes, and keeps its values unique', async () => {
-    const users = await existing('new', { ada: { email: 'a', team: 'x' } });
-    await users.create('ben', { email: 'b', team: 'x' });
-    await expect(users.create('cy', { email: 'a' })).rejects.toMatchObject({ code: 'unique-violation', holder: 'ada' });
-    await expect(users.index('email').get('b')).rejects.toMatchObject(notBuilt);
-    await expect(users.index('team').getAll('x')).rejects.toMatchObject(notBuilt);
-    await expect(client.transaction((tx) => tx.in(users).index('email').get('b'))).rejects.toMatchObject(notBuilt);
-
+describe('reindex', () => {
+  it('builds a new index beside another run', async () => {
+    const users = await existing('new', { ada: { email: 'a', team: 'x' }, ben: { email: 'b', team: 'x' } });
     const runs = await Promise.all([users.reindex(), users.reindex()]);
     expect(runs).toMatchObject([{ records: 2 }, { records: 2 }]);
     expect(await keysOf(users.index('team').getAll('x'))).toEqual(['ada', 'ben']);
     expect(await users.reindex()).toEqual({ records: 2, written: 0, deleted: 0, dropped: [] });
   });
 
-  it('does not report a record as absent because it was built during the look-up', async () => {
-    const users = await existing('racing', { ada: { email: 'a' } });
-    const get = vi.spyOn(KeySource.prototype, 'get');
-    onTestFinished(() => get.mockRestore());
-    // The first read is that of the marker. It is served after the index has been built.
-    get.mockImplementationOnce(async function (this: KeySource, marker) {
-      await users.reindex();
-      return this.get(marker);
-    });
-    expect((await users.index('email').get('a'))?.key).toBe('ada');
-  });
-
-  it('is built by a first record that it leaves out', async () => {
-    const users = await existing('sparse', {});
-    await users.put('ada', {});
-    expect(await users.index('email').get('a')).toBeUndefined();
-  });
-});
-
-describe('reindex', () => {
   it('repairs what other programs have written, deleted and touched', async () => {
     const users = await existing('bypassed', {});
     for (const key of ['changed', 'deleted', 'persisted']) await users.put(key, { email: key }, { ttlMs: 60_000 });
@@ -90,11 +63,12 @@ describe('reindex', () => {
     expect(await users.reindex()).toMatchObject({ written: 1 });
   });
 
-  it('reports duplicates, and builds the index once they are gone', async () => {
+  it('reports duplicates, and builds the index nevertheless', async () => {
     const users = await existing('twins', { a: { email: 'x' }, b: { email: 'x' }, c: { email: 'x', team: 't' } });
     const duplicates = ['b', 'c'].map((key) => ({ index: 'email', key, holder: 'a' }));
     await expect(users.reindex()).rejects.toMatchObject({ code: 'unique-violation', duplicates });
-    await expect(users.index('email').get('x')).rejects.toMatchObject(notBuilt);
+    expect(await registrationOf(client, users)).toEqual({ states: ['verified'], marked: ['b', 'c'] });
+    expect(await keysOf(users.index('email').getAll('x'))).toEqual(['a', 'b', 'c']);
     await users.put('c', { email: 'x', team: 'u' });
     expect(await keysOf(users.index('team').getAll('u'))).toEqual(['c']);
     await users.delete('a');
@@ -106,7 +80,7 @@ describe('reindex', () => {
   it('stops at an invalid record, unless the bucket skips it', async () => {
     const users = await existing('invalid', { a: { email: 1 }, b: { email: 'b' } });
     await expect(users.reindex()).rejects.toMatchObject({ code: 'invalid-value', key: 'a' });
-    await expect(users.index('email').get('b')).rejects.toMatchObject(notBuilt);
+    expect((await registrationOf(client, users)).states).toEqual(['registered']);
     const skipped: string[] = [];
     await client.bucket('invalid', { schema, indexes, onInvalid: ({ key }) => skipped.push(key) }).reindex();
     expect([skipped, (await users.index('email').get('b'))?.key]).toEqual([['a'], 'b']);
@@ -117,12 +91,11 @@ describe('reindex', () => {
     await users.put('ada', { email: 'A', team: 'x' });
     const email = { unique: true, key: (user: { email: string }) => user.email.toLowerCase() };
     const next = client.bucket('changing', { indexes: { email, team: { ...indexes.team, unique: true } } });
-    await expect(next.index('team').get('x')).rejects.toMatchObject(notBuilt);
     expect(await next.reindex()).toEqual({ records: 1, written: 2, deleted: 1, dropped: [] });
     expect(await keysOf(users.index('team').getAll('x'))).toEqual(['ada']);
     expect((await next.reindex({ drop: ['team', 'email', 'unknown'] })).dropped).toEqual(['team']);
     expect((await next.index('email').get('a'))?.key).toBe('ada');
-    await expect(users.index('team').getAll('x')).rejects.toMatchObject(notBuilt);
+    expect(await client.count({ prefix: 'changing#index#nteam,' })).toBe(0);
     const drop = ['email', 'team'];
     expect((await client.bucket('changing', { indexes: {} }).reindex({ drop })).dropped).toEqual(drop);
     expect(await client.count({ prefix: 'changing#' })).toBe(0);
@@ -145,7 +118,7 @@ describe('reindex', () => {
     );
     const users = client.bucket('dropped', { schema: slow, indexes });
     await expect(users.reindex()).rejects.toMatchObject({ code: 'conflict' });
-    await expect(users.index('email').get('a')).rejects.toMatchObject(notBuilt);
+    expect(await client.count({ prefix: 'dropped#index#uemail,' })).toBe(0);
   });
 });
 

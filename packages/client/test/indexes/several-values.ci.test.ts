@@ -56,7 +56,7 @@ describe('an index with several values per record', () => {
     const before = client.bucket('renamed', { indexes: { tag: { key: (post: Post) => post.tags } } });
     await before.put('one', { tags: ['a', 'b'] });
     const posts = client.bucket('renamed', { indexes });
-    await expect(posts.index('tag').getAll('a')).rejects.toMatchObject(refusal('index-not-built'));
+    expect(await keysOf(posts.index('tag').getAll('a'))).toEqual(['one']);
     await posts.reindex();
     expect(await keysOf(posts.index('tag').getAll('a'))).toEqual(['one']);
     expect(await keysOf(before.index('tag').getAll(['a', 'b']))).toEqual(['one']);

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { Client } from '../../src/index.ts';
 import { collect } from '../shared-cluster.ts';
 
 export const schema = z.object({ email: z.string().optional(), team: z.string().optional() });
@@ -10,6 +11,15 @@ export const indexes = {
 
 export async function keysOf(records: AsyncIterable<{ key: string }> | Promise<{ key: string }[]>): Promise<string[]> {
   return (records instanceof Promise ? await records : await collect(records)).map(({ key }) => key);
+}
+
+/** Answers the client's requests to register an index as a full table does. */
+export function refuseRegistrations(client: Client): void {
+  const context = client.context();
+  const submit = context.submit.bind(context);
+  const noRoom = { reply: { type: 'result', result: { type: 'index-registered', state: undefined } } };
+  context.submit = (operation, ...rest) =>
+    operation.type === 'index-register' ? Promise.resolve(noRoom) : submit(operation, ...rest);
 }
 
 export { entriesOf } from '@kvorum/test-support/indexes';

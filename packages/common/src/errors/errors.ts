@@ -95,7 +95,9 @@ export type ErrorCode =
   | 'already-exists'
   /** Another record of the bucket has the same value in a unique index. */
   | 'unique-violation'
-  /** An index does not cover the existing records of its bucket. Call the bucket's `reindex()`. */
+  /**
+   * An index is not ready, and the scan of its bucket timed out. Await `reindex()`, unless the reason is `table-full`.
+   */
   | 'index-not-built';
 
 interface CodeFacts {

@@ -17,7 +17,7 @@ export interface IndexState {
    * forgets what it has settled in this group.
    */
   readonly since: Version;
-  /** Whether a complete `reindex()` has run since then, so that every record has its entries or a mark. */
+  /** Whether a complete build has run since then, so that every record has its entries or a mark. */
   readonly isVerified: boolean;
   /** The sequence number of the latest mark, even if that mark is gone; 0 before the first. */
   readonly newestMark: number;

@@ -138,10 +138,19 @@ export const indexBugs = [
     '[]',
   ]),
   mutant('claim-unsettled', 'A claim of a unique value ignores the marked records.', chaos('unaware'), [
-    'prepareToAdd',
-    'settled?.holders.get(entryKey) ?? []',
-    '[]',
+    'settle',
+    '[...entries, ...lookUp.takeCandidates()]',
+    'entries',
   ]),
+  mutant(
+    'look-up-unscanned',
+    'A look-up relies on an index that is not ready.',
+    {
+      file: 'packages/client/test/indexes/not-ready.test.ts',
+      title: 'is noticed by a scan during which the index is dropped',
+    },
+    ['LookUp.scanAfter', 'this.#add(leads);', ';'],
+  ),
   mutant(
     'claim-trusts-first-read',
     'A claim relies on its first read of the entry, although a newer mark has come.',

@@ -57,7 +57,10 @@ export async function checkBoundTypes(
     return undefined;
   };
   for (const { name, encoded } of bounds)
-    for (const [at, { type, start }] of (name === 'value' ? partsWithEnd(encoded) : parseValue(encoded).parts).entries()) {
+    for (const [at, { type, start }] of (name === 'value'
+      ? partsWithEnd(encoded)
+      : parseValue(encoded).parts
+    ).entries()) {
       if (sample.types[at] === type) continue;
       const other = typesOf((await firstWith(encoded.slice(0, start))) ?? '')[at];
       // A bound may be longer than the tuples.
@@ -68,7 +71,13 @@ export async function checkBoundTypes(
 }
 
 /** `at` is the number of a tuple's part, or 0 for the whole value. */
-function describeMismatch({ title }: StoredIndex, name: Bound['name'], at: number, given: string, held: string): string {
+function describeMismatch(
+  { title }: StoredIndex,
+  name: Bound['name'],
+  at: number,
+  given: string,
+  held: string,
+): string {
   if (given === END)
     return `the value is a shorter tuple than those in ${title}; pass all parts, or scan with the option prefix`;
   if (held === END) return `the value is a longer tuple than those in ${title}; leave out part ${at}`;

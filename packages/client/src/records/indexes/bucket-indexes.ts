@@ -2,8 +2,8 @@
  * The indexes that one bucket object declares.
  *
  * Invariants, for records that are written only through buckets with these declarations:
- * 1. In a built index, every record has its entry. The transaction that writes a record writes its entries, whether or
- *    not the index is built, and `reindex` adds those of older records.
+ * 1. In a ready index, every record has its entry. The transaction that writes a record writes its entries, whether or
+ *    not the index is ready, and a build adds those of older records.
  * 2. An entry expires after its record. Partitions expire keys independently, so its TTL is longer, and the entry of a
  *    leased record has none.
  * 3. An entry proves nothing. Its user reads the record and computes its position again, so a stale entry is
@@ -15,12 +15,10 @@
  *    record's TTL to an entry reads the stamp first, and so conflicts with them.
  */
 import type { BucketFormat } from '../buckets/bucket-format.ts';
-import type { ClientContext } from '../../calls/context.ts';
 import { badRequest, describe, isPlainObject } from '../../calls/options/arguments.ts';
 import { IndexKeys } from './index-keys.ts';
 import type { Definition } from './stored-index.ts';
 import { StoredIndex } from './stored-index.ts';
-import { UnbuiltIndex } from './unbuilt-index.ts';
 
 const SHAPE =
   'write indexes: { NAME: { key: (value) => ..., unique: true } }, where unique is optional, ' +
@@ -30,17 +28,11 @@ export class BucketIndexes<Output = unknown> {
   readonly format: BucketFormat<Output>;
   readonly keys: IndexKeys;
   readonly all: readonly StoredIndex<Output>[];
-  readonly #unbuilt: ReadonlyMap<StoredIndex, UnbuiltIndex>;
 
-  constructor(context: ClientContext, format: BucketFormat<Output>, definitions: unknown) {
+  constructor(format: BucketFormat<Output>, definitions: unknown) {
     this.format = format;
     this.keys = new IndexKeys(format.prefix);
     this.all = checkDefinitions(definitions).map(([name, each]) => new StoredIndex(format, this.keys, name, each));
-    this.#unbuilt = new Map(this.all.map((index) => [index, new UnbuiltIndex(context, index)]));
-  }
-
-  unbuilt(index: StoredIndex): UnbuiltIndex {
-    return this.#unbuilt.get(index) as UnbuiltIndex;
   }
 }
 

@@ -27,7 +27,10 @@ export async function dropUndeclared(
   return [...dropped];
 }
 
-/** Deletes the marker first, so that look-ups fail. Stops if another program begins to build the index again. */
+/**
+ * Deletes the marker first, so that look-ups stop relying on the entries. Stops if another program begins to build the
+ * index again.
+ */
 async function drop(source: KeySource, marker: string): Promise<void> {
   await deleteIf(source, [], [marker]);
   await unregister(source, marker);

@@ -4,6 +4,7 @@ import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions } from '../../calls/key-value.ts';
 import { badRequest } from '../../calls/options/arguments.ts';
+import { buildInBackground } from './background-builds.ts';
 import type { Lead, OnRead } from './look-up.ts';
 import { LookUp } from './look-up.ts';
 import type { StoredIndex } from './stored-index.ts';
@@ -24,15 +25,15 @@ export function findHolder<Output>(
   onRead?: OnRead,
 ): Promise<Holder<Output>> {
   const wants = (key: string): boolean => key === entryKey;
-  const open = () => LookUp.open(context, index, wants, options, onRead);
+  const open = () => LookUp.open(context, index, { wants }, options, onRead);
   return LookUp.use(open, (lookUp) => holderOf(lookUp, entryKey));
 }
 
-/** A confirmed entry needs no settling, because its record is the value's first holder. */
+/** A confirmed entry needs no settling and no scan, because its record is the value's first holder. */
 async function holderOf<Output>(lookUp: LookUp<Output>, entryKey: string): Promise<Holder<Output>> {
   let named = await followEntry(lookUp, entryKey);
   if (isValid(named)) {
-    await lookUp.checkBuilt();
+    if (!lookUp.isReady) buildInBackground(lookUp.source.context, lookUp.index);
     return named;
   }
   if (!(await lookUp.catchUp())) named = await followEntry(lookUp, entryKey);

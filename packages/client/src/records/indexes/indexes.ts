@@ -112,8 +112,8 @@ export interface IndexResult<Value> extends BucketResult<Value> {
 }
 
 /**
- * Finds the records of a bucket by an indexed value, whichever program has written them. Each method rejects with
- * `index-not-built` if the bucket had records before the index, until {@link IndexedBucket.reindex} has finished.
+ * Finds the records of a bucket by an indexed value, whichever program has written them. The index builds itself at its
+ * first use. Until it is ready, each method scans the bucket, and rejects with `index-not-built` if that times out.
  */
 export interface BucketIndex<Output, Key = IndexValue> {
   /** Reads the records that have a value, in the order of their keys. It has the guarantees of `scan`. */
@@ -210,9 +210,9 @@ export interface IndexedBucket<Output = unknown, Input = Output, Indexes = Index
    * Makes the declared indexes match the records: writes missing entries and deletes stale ones. It is safe beside
    * writers and other calls of `reindex`, and can be repeated after a failure.
    *
-   * @throws A {@link UniqueViolationError} at the end if records share a value of a unique index, which then does not
-   *   become built; an {@link InvalidValueError} at the first invalid record, unless the bucket's `onInvalid` is `skip`
-   *   or a function.
+   * @throws A {@link UniqueViolationError} at the end if records share a value of a unique index; an
+   *   {@link InvalidValueError} at the first invalid record, unless the bucket's `onInvalid` is `skip` or a function;
+   *   `too-large` with the reason `table-full` if the cluster has no room for an index.
    */
   reindex(options?: ReindexOptions): Promise<ReindexResult>;
 }

@@ -7,7 +7,7 @@ import type { BucketFormat } from '../buckets/bucket-format.ts';
 import { storedResult, textDecoder, unexpected } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions, GetManyOptions, ServedBy } from '../../calls/key-value.ts';
-import { keyBytes, keyRange } from '../../calls/options/arguments.ts';
+import { checkLevel, keyBytes, keyRange } from '../../calls/options/arguments.ts';
 import type { Answered, Source } from '../../keys/reads/range-reads.ts';
 import { sourceOf } from '../../keys/reads/range-reads.ts';
 import { countWithTtls, scanGroups } from '../../keys/reads/scan.ts';
@@ -57,6 +57,11 @@ export class KeySource {
     this.options = options;
     this.layout = source.layout;
     this.#source = source;
+  }
+
+  /** Whether the source reads at the default level and from no snapshot, as the work that calls share does. */
+  get readsFromLeaders(): boolean {
+    return this.options.snapshot !== true && checkLevel(this.options) === undefined;
   }
 
   get(key: string): Promise<Found | undefined> {

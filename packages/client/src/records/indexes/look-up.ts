@@ -6,8 +6,12 @@
  * entries again. From then on, each page brings the marks that its group has set since, as of the same instant. So an
  * entry that is destroyed meanwhile is not missed, and a stream of unaware writes cannot starve the call.
  *
- * State: the marks that the call has seen, and the candidates among their records. Invariant: after `catchUp`, each
- * record that has a wanted position throughout the call has its entry on the page of that position, or is a candidate.
+ * An index is *ready* if its registration is verified. As soon as a group reports otherwise, also in the middle of a
+ * call, the candidates come from a scan of the records instead of the marks.
+ *
+ * State: the marks that the call has seen, and the candidates. Invariant: after `catchUp`, each record that has a
+ * wanted position throughout the call has its entry on the page of that position, or is a candidate. In a long range,
+ * it may become one only when the caller has called `scanAfter` with an earlier candidate.
  */
 import type { GroupId, ScanQuery, Versioned } from '@kvorum/common';
 import { groupOfKey, groupsOfPrefix } from '@kvorum/common';
@@ -26,13 +30,15 @@ import type { GetManyOptions, ServedBy } from '../../calls/key-value.ts';
 import { checkLevel, keyBytes } from '../../calls/options/arguments.ts';
 import type { Answered } from '../../keys/reads/range-reads.ts';
 import type { GroupPage, Scanned } from '../../keys/reads/scan.ts';
+import { buildInBackground } from './background-builds.ts';
 import { warnOfChangedFunction } from './index-warnings.ts';
 import type { Found } from './key-source.ts';
 import { KeySource } from './key-source.ts';
-import type { Candidate, MarkedRecord, States, Wants } from './unsettled-records.ts';
+import type { MarkedRecord, States, Wants } from './unsettled-records.ts';
 import { candidatesAmong, lastMarkRead, readMarkedSince, recordsOf } from './unsettled-records.ts';
-import { requireBuilt, saysBuilt } from './markers.ts';
-import { migrate } from './migration.ts';
+import { scanRecords } from './record-scans.ts';
+import type { Wanted } from './record-search.ts';
+import { RecordSearch } from './record-search.ts';
 import { Settled } from './settled.ts';
 import type { Settler } from './settler.ts';
 import { settlerOf } from './settler.ts';
@@ -64,13 +70,19 @@ export class LookUp<Output> {
   readonly groups: readonly GroupId[];
   readonly #marker: Uint8Array;
   readonly #wants: Wants;
+  readonly #order: Wanted['order'];
   readonly #settler: Settler;
   readonly #known: Settled;
   readonly #onRead: OnRead | undefined;
   /** The latest report of each group. */
   readonly #reports = new Map<GroupId, Report>();
   #states: States;
-  #candidates: Candidate[] = [];
+  #candidates: Lead[] = [];
+  #isReady = true;
+  /** The first scan of the records. */
+  #scanning: Promise<void> | undefined;
+  /** The last candidate of the latest scan, if that scan has left out further ones. */
+  #scanContinuesAfter: Lead | undefined;
   #hasCaughtUp = false;
   /** Whether a group has had a mark that the client had not settled when the call began. */
   #hasMetNewMarks = false;
@@ -79,13 +91,13 @@ export class LookUp<Output> {
   static async open<Output>(
     context: ClientContext,
     index: StoredIndex<Output>,
-    wants: Wants,
+    wanted: Wanted,
     options: GetManyOptions,
     onRead?: OnRead,
   ): Promise<LookUp<Output>> {
     // The settler forgets a repaired record, so what it knows must not be newer than the state that the call reads.
     const known = mayLagBehindClient(options) ? Settled.NOTHING : settlerOf(context, index).known;
-    return new LookUp(await KeySource.open(context, options), index, wants, known, onRead);
+    return new LookUp(await KeySource.open(context, options), index, wanted, known, onRead);
   }
 
   /** Runs the work with a new look-up, and again with another one if a split has outdated its groups. */
@@ -103,12 +115,13 @@ export class LookUp<Output> {
     });
   }
 
-  private constructor(source: KeySource, index: StoredIndex<Output>, wants: Wants, known: Settled, onRead?: OnRead) {
+  private constructor(source: KeySource, index: StoredIndex<Output>, wanted: Wanted, known: Settled, onRead?: OnRead) {
     this.index = index;
     this.source = source;
     this.#marker = keyBytes(index.marker);
     this.groups = groupsOfPrefix(source.layout, this.#marker);
-    this.#wants = wants;
+    this.#wants = wanted.wants;
+    this.#order = wanted.order;
     this.#settler = settlerOf(source.context, index);
     this.#known = known;
     this.#onRead = onRead;
@@ -153,36 +166,30 @@ export class LookUp<Output> {
     return isElsewhere ? undefined : located;
   }
 
-  /** Rejects unless the index covers all records. Returns whether the groups' reports prove it. */
-  async checkBuilt(): Promise<boolean> {
-    const reports = [...this.#reports.values()];
-    if (reports.length > 0 && reports.every(({ state }) => state?.isVerified)) return true;
-    const { source, index } = this;
-    if (saysBuilt(await source.get(index.marker))) migrate(source.context, index);
-    else await requireBuilt(source, index);
+  /** Whether every group that the call has heard from has had a verified registration. */
+  get isReady(): boolean {
+    return this.#isReady;
+  }
+
+  /**
+   * Finds the candidates, after the first reads of entries. Returns false if those reads may have missed an entry, and
+   * must be repeated.
+   */
+  async catchUp(): Promise<boolean> {
+    const unasked = this.#isReady ? this.groups.filter((group) => !this.#reports.has(group)) : [];
+    await Promise.all(unasked.map((group) => this.#askForMarks(group)));
+    const isSettled = [...this.#reports].every(([group, report]) => this.#isSettled(group, report));
+    if (this.#isReady && !isSettled) await this.#settle();
+    if (!this.#known.isEmpty) this.#add(await this.#known.candidates(this.index, this.#wants));
+    this.#hasCaughtUp = true;
+    if (this.#isReady) return isSettled;
+    await this.#fallBackOnScan();
     return false;
   }
 
   /**
-   * Finds the marked records, after the first reads of entries. Returns false if those reads may have missed an entry,
-   * and must be repeated.
-   */
-  async catchUp(): Promise<boolean> {
-    const isRegistered = [...this.#reports.values()].some(({ state }) => state !== undefined);
-    const unasked = isRegistered ? this.groups.filter((group) => !this.#reports.has(group)) : [];
-    await Promise.all(unasked.map((group) => this.#askForMarks(group)));
-    // An entry may have been missing just before the index was built, so only a later read proves an absence.
-    const wasBuilt = await this.checkBuilt();
-    const isSettled = [...this.#reports].every(([group, report]) => this.#isSettled(group, report));
-    if (!isSettled) await this.#settle();
-    if (!this.#known.isEmpty) this.#add(await this.#known.candidates(this.index, this.#wants));
-    this.#hasCaughtUp = true;
-    return wasBuilt && isSettled;
-  }
-
-  /**
-   * Like `catchUp`, but settles during the first reads, and does not check that the index is built. Only marks from
-   * before the call leave those reads valid: a newer one may have been repaired between them and the settling.
+   * Like `catchUp`, but settles during the first reads, and leaves an index that is not ready to the caller. Only marks
+   * from before the call leave those reads valid: a newer one may have been repaired between them and the settling.
    */
   async catchUpDuring(reads: Promise<unknown>): Promise<boolean> {
     await Promise.all([reads, this.#settle()]);
@@ -192,14 +199,23 @@ export class LookUp<Output> {
     return !this.#hasMetNewMarks;
   }
 
-  /** Whether the settling has found a verified registration in every group. */
-  get isVerified(): boolean {
-    return this.groups.every((group) => this.#states.get(group)?.isVerified);
+  /** Returns the candidates that have been found since the last call. A record may be among them twice. */
+  takeCandidates(): Lead[] {
+    return this.#candidates.splice(0);
   }
 
-  /** Returns the candidates that have been found since the last call. A record may be among them twice. */
-  takeCandidates(): Candidate[] {
-    return this.#candidates.splice(0);
+  /** Whether this is the last candidate of a scan of the records that has left out further ones. */
+  hasMoreAfter(candidate: Lead): boolean {
+    return candidate === this.#scanContinuesAfter;
+  }
+
+  /** Scans the records for the next candidates, or for the first ones. */
+  async scanAfter(candidate: Lead | undefined): Promise<void> {
+    const search = new RecordSearch(this.index, { wants: this.#wants, order: this.#order }, candidate);
+    await scanRecords(this.source, search);
+    const { leads, continuesAfter } = search.finish();
+    this.#add(leads);
+    this.#scanContinuesAfter = continuesAfter;
   }
 
   /** Asks for the repair of the candidates among these leads whose entries are not among them. */
@@ -225,7 +241,11 @@ export class LookUp<Output> {
       const after = this.#lastMarkSeen(group);
       const answer = await this.source.query(group, queryFor(after), 'index-entries');
       const { state, marks } = this.#report(group, after, answer.state, answer.marks);
-      if (!this.#hasCaughtUp || state === undefined) return answer;
+      if (!this.#hasCaughtUp) return answer;
+      if (state === undefined || !this.#isReady) {
+        await this.#fallBackOnScan();
+        return answer;
+      }
       if (marks === undefined) {
         await this.#settle();
         continue;
@@ -234,6 +254,12 @@ export class LookUp<Output> {
       this.#states = new Map(this.#states).set(group, state);
       return answer;
     }
+  }
+
+  #fallBackOnScan(): Promise<void> {
+    buildInBackground(this.source.context, this.index);
+    this.#scanning ??= this.scanAfter(undefined);
+    return this.#scanning;
   }
 
   async #askForMarks(group: GroupId): Promise<void> {
@@ -252,6 +278,7 @@ export class LookUp<Output> {
     const isRenewed = state !== undefined && after > lastMarkRead(this.#states.get(group), state);
     const report = { state, marks: isRenewed ? undefined : marks };
     this.#reports.set(group, report);
+    this.#isReady &&= state?.isVerified === true;
     if (state !== undefined) this.#noteState(group, state);
     return report;
   }
@@ -271,20 +298,21 @@ export class LookUp<Output> {
   /** The shared rounds read from the leaders, so a call at any other level, or at a snapshot, reads its own marks. */
   async #settle(): Promise<void> {
     const { source, index } = this;
-    if (source.options.snapshot === true || checkLevel(source.options) !== undefined) {
+    if (source.readsFromLeaders) {
+      const { states, candidates } = await this.#settler.settle(index, this.#wants, source.options);
+      this.#states = states;
+      this.#add(candidates);
+    } else {
       this.#states = await readMarkedSince(source, index, this.#states, (records) => this.#consider(records));
-      return;
     }
-    const { states, candidates } = await this.#settler.settle(index, this.#wants, source.options);
-    this.#states = states;
-    this.#add(candidates);
+    this.#isReady &&= this.groups.every((group) => this.#states.get(group)?.isVerified);
   }
 
   async #consider(records: readonly MarkedRecord[]): Promise<void> {
     this.#add(await candidatesAmong(records, this.index, this.#wants));
   }
 
-  #add(candidates: readonly Candidate[]): void {
+  #add(candidates: readonly Lead[]): void {
     for (const candidate of candidates) this.#candidates.push(candidate);
   }
 }

@@ -1,29 +1,39 @@
 /**
- * The markers that say which indexes are built. An index is built once every record that lacked its entry has got one:
- * because the bucket was empty, or because `reindex` has finished. Stateless.
+ * The markers of indexes. A marker exists from the start of the first build until the index is dropped. Its value
+ * changes from `building` to `built` once every record has got its entries. Look-ups of release 0.8 depend on that
+ * value; those of this release ask the registration instead. Stateless.
  */
-import type { TransactionCheck, Version, Versioned } from '@kvorum/common';
+import type { Version, Versioned } from '@kvorum/common';
 import { encodeUtf8, KvorumError } from '@kvorum/common';
 import { casResult, textDecoder } from '../../calls/boundary/results.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import type { Guard } from './commit-plans.ts';
-import { KeySource } from './key-source.ts';
+import { readStored } from './commit-plans.ts';
+import type { KeySource } from './key-source.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 type State = 'building' | 'built';
-
-const BUILT = encodeUtf8('built' satisfies State);
 
 export function saysBuilt(marker: { readonly value: Uint8Array | undefined } | undefined): boolean {
   return marker?.value !== undefined && textDecoder.decode(marker.value) === 'built';
 }
 
-export function isBuiltCheck(marker: Uint8Array): TransactionCheck {
-  return { type: 'value', key: marker, value: BUILT };
+/** Creates the marker, unless it exists. Returns the marker as it is afterwards. */
+export async function writeMarker(source: KeySource, index: StoredIndex): Promise<Versioned | undefined> {
+  return (await readStored(source, index.marker)) ?? setMarker(source, index, 0, 'building');
+}
+
+/** `begun` is the marker at the start of the build. Rejects with `conflict` if the index has been dropped since. */
+export async function markAsBuilt(source: KeySource, index: StoredIndex, begun: Versioned | undefined): Promise<void> {
+  const isBuilding = begun !== undefined && !saysBuilt(begun);
+  const marker = await (isBuilding
+    ? setMarker(source, index, begun.version, 'built')
+    : readStored(source, index.marker));
+  if (!saysBuilt(marker)) throw droppedMeanwhile(index);
 }
 
 /** Writes the marker if it still has this version. Returns the marker as it is afterwards. */
-export async function setMarker(
+async function setMarker(
   { context, options }: KeySource,
   index: StoredIndex,
   expectedVersion: Version,
@@ -41,20 +51,9 @@ export function markerExists(index: StoredIndex): Guard {
   return { check: { type: 'exists', key: keyBytes(index.marker) }, error: () => droppedMeanwhile(index) };
 }
 
-export function droppedMeanwhile({ title }: StoredIndex): KvorumError {
+function droppedMeanwhile({ title }: StoredIndex): KvorumError {
   const cause = `${title} was dropped meanwhile, by the option drop of another reindex()`;
   return new KvorumError('conflict', `${cause}; call reindex() again if the index is still needed`);
-}
-
-/** Rejects unless the index covers all records. It writes nothing, so a reader needs no right to write. */
-export async function requireBuilt(source: KeySource, index: StoredIndex): Promise<void> {
-  if (saysBuilt(await source.get(index.marker)) || (await hasNoRecords(source, index))) return;
-  // The first writer sets the marker before its record, but may have done both since the first read.
-  const { signal, timeoutMs, snapshot } = source.options;
-  const leaders = snapshot === true ? source : await KeySource.open(source.context, { signal, timeoutMs });
-  if (saysBuilt(await leaders.get(index.marker))) return;
-  const remedy = "call the bucket's reindex(), and wait until it has finished";
-  throw new KvorumError('index-not-built', `${index.title} does not cover the existing records yet; ${remedy}`);
 }
 
 export async function hasNoRecords(source: KeySource, { format }: StoredIndex): Promise<boolean> {

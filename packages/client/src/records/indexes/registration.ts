@@ -36,7 +36,7 @@ export function readRegistration(source: KeySource, index: StoredIndex): Promise
 
 /**
  * Registers the index, whose marker must exist. Where it is registered already, that keeps the sweep from ending the
- * registration because of an earlier marker. Returns undefined, with a warning, if a partition has no room.
+ * registration because of an earlier marker. Returns undefined if a partition has no room.
  */
 export async function register(source: KeySource, index: StoredIndex): Promise<Registration | undefined> {
   const command = { type: 'index-register', key: keyBytes(index.marker) } as const;
@@ -48,7 +48,6 @@ export async function register(source: KeySource, index: StoredIndex): Promise<R
   if (registration !== undefined) return registration;
   // The other partitions would collect marks that nobody needs.
   await unregister(source, index.marker);
-  warnOfNoRoom(source.context, index);
   return undefined;
 }
 
@@ -110,17 +109,8 @@ function unlessNoRoom(error: unknown): undefined {
   throw error;
 }
 
-/** The clients that have warned. One that has reached the limit may have thousands of further indexes. */
-const warned = new WeakSet<object>();
-
-function warnOfNoRoom(context: object, { title }: StoredIndex): void {
-  if (warned.has(context)) return;
-  warned.add(context);
-  const cause = `the cluster has no room to register ${title} or further ones`;
-  const effect = 'their look-ups miss the records of writers that do not declare them, until reindex()';
-  const remedy = 'drop the indexes that are no longer used, with reindex({ drop })';
-  process.emitWarning(`${cause}, so ${effect}; ${remedy}`, {
-    type: 'KvorumWarning',
-    code: 'KVORUM_INDEX_UNREGISTERED',
-  });
+/** The cause and the remedy if `register` has found no room. */
+export function describeNoRoom({ title }: StoredIndex): string {
+  const remedy = 'drop unused indexes with reindex({ drop }), or let tenants share a bucket';
+  return `the cluster has no room to register ${title}; ${remedy}`;
 }

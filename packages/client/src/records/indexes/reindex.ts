@@ -1,4 +1,5 @@
 /** Implements `bucket.reindex()`. Stateless. */
+import { KvorumError } from '@kvorum/common';
 import type { ClientContext } from '../../calls/context.ts';
 import { layoutWithLog } from '../../calls/current-layout.ts';
 import { badArgument, checkOptions } from '../../calls/options/arguments.ts';
@@ -7,6 +8,8 @@ import { dropUndeclared } from './drop-index.ts';
 import { DUPLICATES_MAX, IndexBuild } from './index-build.ts';
 import type { ReindexOptions, ReindexResult } from './indexes.ts';
 import { KeySource } from './key-source.ts';
+import { writeMarker } from './markers.ts';
+import { describeNoRoom } from './registration.ts';
 import { runBuilds, totalsOf } from './run-builds.ts';
 import { UniqueViolationError } from './unique-violation-error.ts';
 
@@ -32,12 +35,20 @@ async function buildAndDrop(
   onProgress: ReindexOptions['onProgress'],
 ): Promise<ReindexResult> {
   const { all, format } = indexes;
-  const builds = await Promise.all(all.map((index) => IndexBuild.begin(source, index)));
+  const begun = await Promise.all(
+    all.map(async (index) => IndexBuild.begin(source, index, await writeMarker(source, index))),
+  );
+  const builds = begun.filter((build) => build !== undefined);
   const records = await runBuilds(source, builds, { onProgress, onInvalid: (error) => format.skip(error) });
   const [first, ...others] = builds.flatMap(({ duplicates }) => duplicates).slice(0, DUPLICATES_MAX);
   if (first !== undefined) {
     const remedy = "change or delete each record in this error's duplicates, and call reindex() again";
     throw new UniqueViolationError(format.name, [first, ...others], remedy);
   }
-  return { records, ...totalsOf(builds), dropped: await dropUndeclared(source, indexes, drop) };
+  // A drop makes room, so it must work in a full table.
+  const dropped = await dropUndeclared(source, indexes, drop);
+  const unregistered = all.find((_, at) => begun[at] === undefined);
+  if (unregistered !== undefined)
+    throw new KvorumError('too-large', describeNoRoom(unregistered), { reason: 'table-full' });
+  return { records, ...totalsOf(builds), dropped };
 }

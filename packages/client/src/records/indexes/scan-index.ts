@@ -1,5 +1,5 @@
 /**
- * Scans an index: merges its entries with the marked records, reads the records, and yields those that still have their
+ * Scans an index: merges its entries with the candidates, reads the records, and yields those that still have their
  * positions.
  *
  * State: the keys that a scan has yielded. Invariant: it yields no record twice, also across the calls that cursors
@@ -77,10 +77,11 @@ export function scanIndexInBatches<Output>(
   return resumeAfterSplit(async function* () {
     const span = intersection(scan.span, spanAfter(index, cursor, scan.reverse === true));
     const positions = positionsIn(index, span);
-    const lookUp = await LookUp.open(context, index, (_, position) => includes(positions, position), options);
+    const wants = (_: string, position: string): boolean => includes(positions, position);
+    const lookUp = await LookUp.open(context, index, { wants, order: scan }, options);
     const keepAlive = (): void => lookUp.source.keepAlive();
     try {
-      if (span.from >= span.to) return void (await lookUp.checkBuilt());
+      if (span.from >= span.to) return;
       for await (const leads of batchesOf(index, leadsIn(lookUp, positions, scan), scan.likelyMatches)) {
         await timeSlice();
         lookUp.reportMissingEntries(leads);
@@ -134,21 +135,31 @@ async function* leadsIn(
   /** The next one is the last. */
   let candidates: Lead[] = [];
   let previous: Lead | undefined;
-  for (; ; next = await entries.next()) {
-    // A record that has only now come to a position behind the scan did not have it throughout.
-    const found = lookUp.takeCandidates().filter((lead) => previous === undefined || order(previous, lead) <= 0);
+  const takeCandidates = (): void => {
+    const found = lookUp.takeCandidates();
     if (found.length > 0) candidates = [...candidates, ...found].sort((a, b) => order(b, a));
-    if (next.done === true) break;
+  };
+  for (; ; next = await entries.next()) {
+    takeCandidates();
     const leads: Lead[] = [];
-    for (const entry of next.value) {
-      const lead = leadOf(index, entry);
-      while (candidates.length > 0 && order(candidates.at(-1) as Lead, lead) <= 0) leads.push(candidates.pop() as Lead);
-      leads.push(lead);
+    // The last candidates come before `undefined`, which stands for the end of the entries.
+    const run = next.done === true ? [undefined] : next.value.map((entry) => leadOf(index, entry));
+    for (const lead of run) {
+      while (candidates.length > 0 && (lead === undefined || order(candidates.at(-1) as Lead, lead) <= 0)) {
+        const candidate = candidates.pop() as Lead;
+        // A record that has only now come to a position behind the scan did not have it throughout.
+        if (previous === undefined || order(previous, candidate) <= 0) leads.push(candidate);
+        if (!lookUp.hasMoreAfter(candidate)) continue;
+        yield leads.splice(0);
+        await lookUp.scanAfter(candidate);
+        takeCandidates();
+      }
+      if (lead !== undefined) leads.push(lead);
     }
-    previous = leads.at(-1);
+    previous = leads.at(-1) ?? previous;
     yield leads;
+    if (next.done === true) return;
   }
-  yield candidates.reverse();
 }
 
 /** Leads with the same head are in no order, so they share a batch. */

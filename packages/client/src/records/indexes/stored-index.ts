@@ -44,7 +44,7 @@ export class StoredIndex<Output = unknown> {
   readonly isUnique: boolean;
   /** Whether the index is declared with `keys`. */
   readonly isMultiValued: boolean;
-  /** The key that says whether the index is built, and the prefix of its entries. */
+  /** The key that says that the index exists, and the prefix of its entries. */
   readonly marker: string;
   readonly #compute: (value: never) => unknown;
 

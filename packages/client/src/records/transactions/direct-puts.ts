@@ -1,7 +1,7 @@
 /**
  * Plans the *direct put* of a record: one command that writes the record and its entries without a read. It needs a
  * bucket within one partition. Its checks stand in for the reads of a transaction:
- * - Each index is built and verified, so the servers release the old entries.
+ * - Each index is ready, so the servers release the old entries.
  * - No split has divided the bucket.
  * - Each unique entry is absent or names the record.
  * - No record has been marked in a unique index since the client settled it.
@@ -16,13 +16,12 @@ import { splitsOf } from '@kvorum/common/internal';
 import { hasLog } from '../../core/data-path/admission.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
+import { buildInBackground } from '../indexes/background-builds.ts';
 import type { BucketIndexes } from '../indexes/bucket-indexes.ts';
 import { entriesOfValue } from './entry-moves.ts';
 import { canCover, coverageOf, entryExpiry, entryPut, ttlMsOf } from '../indexes/entry-steps.ts';
 import { KeySource } from '../indexes/key-source.ts';
 import { lastMarkRead } from '../indexes/unsettled-records.ts';
-import { isBuiltCheck, saysBuilt } from '../indexes/markers.ts';
-import { migrate } from '../indexes/migration.ts';
 import { readState } from '../indexes/registration.ts';
 import type { Settled } from '../indexes/settled.ts';
 import { settlerOf } from '../indexes/settler.ts';
@@ -72,7 +71,7 @@ export class DirectPuts {
       // A client that has not settled yet can rely on an index that has never had a mark.
       const { since, newestMark = 0 } = known?.stateOf(group) ?? {};
       const settled = known && newestMark;
-      checks.push(isBuiltCheck(marker), { type: 'index', key: write.key, marker, since, settled, splits });
+      checks.push({ type: 'index', key: write.key, marker, since, settled, splits });
       covers.push(coverage);
       for (const entry of entries) {
         if (index.isUnique) checks.push({ type: 'absent-or-value', key: entry, value: encodeUtf8(key) });
@@ -93,10 +92,9 @@ export class DirectPuts {
 
   async #wouldPass(source: KeySource, group: GroupId): Promise<boolean> {
     const passes = async (index: StoredIndex): Promise<boolean> => {
-      const [marker, state] = await Promise.all([source.get(index.marker), readState(source, index, group)]);
-      if (!saysBuilt(marker)) return false;
+      const state = await readState(source, index, group);
       if (state?.isVerified !== true) {
-        migrate(this.#context, index);
+        buildInBackground(this.#context, index);
         return false;
       }
       if (!index.isUnique) return true;

@@ -47,13 +47,13 @@ export class EntryClaims {
     for (const { change, from, to } of moves)
       for (const entryKey of to) if (from.has(entryKey)) this.#claimants.set(entryKey, change.key);
     const newEntries = new Set(moves.flatMap((move) => this.#claimNew(move)));
-    const { change, index } = moves[0] as RecordMove;
-    // The first record marks the index as built, even if the index leaves it out.
+    const { index } = moves[0] as RecordMove;
+    // A new record starts the build of an index that is not ready, even if the index leaves the record out.
     const adds = newEntries.size > 0 || moves.some((move) => move.change.exists && !move.change.existed);
     const uniqueEntries = index.isUnique ? moves.flatMap(({ from, to }) => [...from, ...to]) : [];
     // The transaction keeps what it has read, so the entries need no round trip of their own.
     const [possibleHolders] = await Promise.all([
-      adds ? prepareToAdd(this.#source, change.indexes, index, newEntries) : () => [],
+      adds ? prepareToAdd(this.#source, index, newEntries) : () => [],
       Promise.all(uniqueEntries.map(this.#read)),
     ]);
     if (!index.isUnique) return moves.map((move) => this.#assignUnread(move));
@@ -98,7 +98,7 @@ export class EntryClaims {
     const entry = await this.#read(entryKey);
     const named = entry === undefined ? [] : [move.index.holderIn(entry.value)];
     if (isKept && named[0] === move.change.key) return [{ entryKey, isOwn: true }];
-    const others = isKept ? [this.#claimants.get(entryKey) as string] : await possibleHolders(entryKey);
+    const others = isKept ? [this.#claimants.get(entryKey) as string] : possibleHolders(entryKey);
     const rival = await this.#rivalAmong([...named, ...others], move, entryKey);
     if (rival === undefined) return [{ entryKey, isOwn: false }];
     // A duplicate that an unaware writer has stored can still be updated, and leaves the entry to its holder.

@@ -13,8 +13,6 @@ import { putLeased } from './writes.ts';
 
 export interface Call<Result = unknown> extends Period {
   readonly program: Program;
-  /** Whether the indexes were verified throughout the call, which is when the guarantees apply. */
-  readonly isGuaranteed: boolean;
   readonly result?: Result;
   readonly error?: KvorumError;
 }
@@ -70,7 +68,6 @@ export class Guarantees {
     const positions = found.map(({ key, value }) => `${lookUp.value ?? valuesOf(lookUp.index, value)[0]} ${key}`);
     const precedes = (a: string, b: string): boolean => (lookUp.options?.reverse === true ? a > b : a < b);
     if (positions.slice(1).some((position, at) => !precedes(positions[at]!, position))) return `${answer}, unordered`;
-    if (!call.isGuaranteed) return undefined;
 
     if (lookUp.method === 'get' || lookUp.method === 'transaction') {
       const holders = this.#holders('email', lookUp.value!, call);
@@ -92,7 +89,7 @@ export class Guarantees {
     const mayCount = ({ content }: Change): boolean =>
       content === 'invalid' || valuesOf(index, content).some((value) => values.includes(value));
     const most = KEYS.filter((key) => this.#during(key, call).some(mayCount)).length;
-    const least = call.isGuaranteed ? new Set(values.flatMap((value) => this.#holders(index, value, call))).size : 0;
+    const least = new Set(values.flatMap((value) => this.#holders(index, value, call))).size;
     return count < least || count > most ? `returned ${count}, and not ${least} to ${most}` : undefined;
   }
 
@@ -126,8 +123,8 @@ export class Guarantees {
   }
 
   /** The change by which a writer that knows the unique index gave the record another e-mail address. */
-  #claimOf({ program, user, isGuaranteed }: WriteCall, key: string): Change | undefined {
-    if (!isGuaranteed || !program.knowsUniqueIndex || user === undefined) return undefined;
+  #claimOf({ program, user }: WriteCall, key: string): Change | undefined {
+    if (!program.knowsUniqueIndex || user === undefined) return undefined;
     const change = this.#changesOf(key).find(({ content }) => stampOf(content) === user.stamp);
     return change && changesEmail(change) && emailOf(change.content) !== undefined ? change : undefined;
   }
@@ -141,7 +138,6 @@ export class Guarantees {
   }
 
   #isExcused({ code, key = '' }: KvorumError, call: Call): boolean {
-    if (code === 'index-not-built') return !call.isGuaranteed;
     return code === 'invalid-value' && this.#during(`${key}`, call).some(({ content }) => content === 'invalid');
   }
 

@@ -11,7 +11,7 @@ export interface Load {
   readonly destroysEntries?: true;
   /** Whether a backup from the middle of the round replaces the data at its end. */
   readonly restores?: true;
-  /** Whether an operator drops an index and builds it again, beside the writers and the fault. */
+  /** Whether an operator drops an index that is in use, beside the writers and the fault. */
   readonly rebuilds?: true;
 }
 

@@ -1,6 +1,6 @@
 /**
- * One load on a bucket of its own: its indexes get built, writers and readers run through a fault, and the cluster
- * comes to rest.
+ * One load on a bucket of its own: writers and readers run through the build of its indexes and through a fault, and
+ * the cluster comes to rest.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { forgetRegistrations } from '@kvorum/test-support/indexes';
@@ -24,7 +24,7 @@ import { StoredBucket } from './stored-bucket.ts';
 import type { User } from './users.ts';
 import { KEYS, VALUES } from './users.ts';
 import type { Write } from './writes.ts';
-import { build, put, rebuild, reindex } from './writes.ts';
+import { put, rebuild, reindex } from './writes.ts';
 
 const STRIKES: readonly Strike[] = [
   'crash',
@@ -45,7 +45,7 @@ const EXPIRIES = [{}, {}, {}, { ttlMs: 100 }, { ttlMs: 300 }, { keepTtl: true }]
 /** The longest time that the cluster and the clients may take for their background work. */
 const REST_MS_MAX = 10_000;
 const STEP_MS = 100;
-const GUARANTEED_LOOK_UPS_MIN = 30;
+const ANSWERS_MIN = 30;
 
 export class Round {
   readonly #run: Run;
@@ -57,10 +57,6 @@ export class Round {
   readonly #guarantees: Guarantees;
   readonly #programs: Program[] = [];
   readonly #complaints: string[] = [];
-  /** Since when every index is verified in every partition. */
-  #verifiedMs = Infinity;
-  /** A duplicate would keep `reindex` from building the unique index. */
-  #avoidsDuplicates = true;
   #stamps = 0;
   #isEnding = false;
 
@@ -78,7 +74,7 @@ export class Round {
   /** Returns the violations. */
   async play(): Promise<string[]> {
     const readers = [this.#start('covering'), this.#start('covering')];
-    const founder = await this.#time.until(this.#fill());
+    await this.#time.until(this.#fill());
     const loops = [
       ...this.#load.writers.map(([kind, writes]) => {
         const writer = this.#start(kind);
@@ -86,7 +82,7 @@ export class Round {
       }),
       ...readers.map((reader) => this.#repeat(reader, 30, () => this.#lookUp(reader, drawLookUp(this.#random)))),
     ];
-    await this.#build(founder);
+    await this.#build();
     await this.#passUnsteadily(400);
     const rebuilt = this.#load.rebuilds && this.#write(this.#start('covering'), rebuild);
     await this.#strike();
@@ -98,26 +94,24 @@ export class Round {
     await this.#rest([readers[0]!, this.#start('covering')]);
     await this.#time.until(Promise.all(this.#programs.map(({ client }) => client.close())));
 
-    const judged = this.#guarantees.lookUps.filter(({ isGuaranteed, error }) => isGuaranteed && !error).length;
-    if (judged < GUARANTEED_LOOK_UPS_MIN) this.#complaints.push(`only ${judged} look-ups were checked in full`);
+    const judged = this.#guarantees.lookUps.filter(({ error }) => !error).length;
+    if (judged < ANSWERS_MIN) this.#complaints.push(`only ${judged} look-ups were checked in full`);
     return [...this.#complaints, ...this.#guarantees.complaints()];
   }
 
-  /** Writes the first records, and returns the kind of their writer. A first record builds its writer's indexes. */
-  async #fill(): Promise<Kind> {
+  /** Writes the first records. A first record builds its writer's indexes. */
+  async #fill(): Promise<void> {
     const { isCovered } = this.#load;
     const kind = this.#random.pick(['covering', 'plain', 'knows-email-and-team'] as const);
     const founder = this.#start(isCovered ? 'covering' : kind);
     for (const key of KEYS) await this.#write(founder, put, key);
     if (founder.kind === 'knows-email-and-team')
       await founder.run(() => forgetRegistrations(founder.client, founder.users));
-    return founder.kind;
   }
 
   /** Runs the invariants that hold in every state. */
   #checkState(): void {
     const { nowMs } = this.#run.world;
-    this.#verifiedMs = this.#stored.isVerified() ? Math.min(this.#verifiedMs, nowMs) : Infinity;
     if (this.#complaints.length > 0) return;
     const found = [...this.#stored.uncoveredRecords(), ...(this.#load.isCovered ? this.#stored.unawareTraces() : [])];
     this.#complaints.push(...found.map((complaint) => `at ${nowMs} ms, ${complaint}`));
@@ -163,7 +157,7 @@ export class Round {
     const lookUpAll = () =>
       Promise.all(readers.flatMap((reader) => everyLookUp.map((lookUp) => this.#lookUp(reader, lookUp))));
     const leftovers = (): string[] => [
-      ...(this.#verifiedMs < Infinity ? [] : ['an index is not verified']),
+      ...(stored.isVerified() ? [] : ['an index is not verified']),
       ...(hasOpenTransactions(this.#run.world) ? ['a transaction is open'] : []),
       ...stored.backlog(),
       ...stored.staleEntries(),
@@ -177,19 +171,13 @@ export class Round {
     await this.#time.pass(STEP_MS);
   }
 
-  /** Built indexes without a registration get verified in the background, so the builder declares no others. */
-  async #build(founder: Kind): Promise<void> {
-    const isMigration = founder === 'knows-email-and-team';
-    this.#avoidsDuplicates = !isMigration;
-    if (founder !== 'covering')
-      await this.#time.until(this.#write(this.#start(isMigration ? 'knows-tags' : 'covering'), reindex));
-    // An unaware writer that swaps two records can cause a duplicate after all.
-    if (!isMigration && this.#guarantees.writes.some(({ write, error }) => write === reindex && error !== undefined))
-      await this.#time.until(this.#write(this.#start('covering'), build));
-    for (let waitedMs = 0; waitedMs < REST_MS_MAX && this.#verifiedMs === Infinity; waitedMs += STEP_MS)
-      await this.#time.pass(STEP_MS);
-    if (this.#verifiedMs === Infinity) this.#complaints.push('the indexes never got verified');
-    this.#avoidsDuplicates = false;
+  /** The indexes build themselves. In half of the rounds, a call of `reindex` competes with that. */
+  async #build(): Promise<void> {
+    if (!this.#load.isCovered && this.#random.chance(0.5))
+      await this.#time.until(this.#write(this.#start('covering'), reindex));
+    for (let waitedMs = 0; waitedMs < REST_MS_MAX && !this.#stored.isVerified(); waitedMs += STEP_MS)
+      await this.#passUnsteadily(STEP_MS);
+    if (!this.#stored.isVerified()) this.#complaints.push('the indexes never got verified');
   }
 
   #start(kind: Kind): Program {
@@ -208,17 +196,17 @@ export class Round {
   async #write(program: Program, write: Write, key = this.#random.pick(KEYS)): Promise<void> {
     const random = this.#random;
     const other = random.pick(KEYS.filter((each) => each !== key));
-    const user = this.#drawUser(key);
+    const user = this.#drawUser();
     const given = { ...program, random, key, other, user, expiry: random.pick(EXPIRIES) };
     const call = await this.#call(program, () => write.run(given));
     this.#guarantees.writes.push({ ...call, write, keys: write.changes(given), user });
   }
 
-  #drawUser(key: string): User {
+  #drawUser(): User {
     const random = this.#random;
     this.#stamps += 1;
     return {
-      email: VALUES.email[this.#avoidsDuplicates ? KEYS.indexOf(key) : random.int(0, VALUES.email.length)] ?? null,
+      email: VALUES.email[random.int(0, VALUES.email.length)] ?? null,
       team: random.pick(VALUES.team),
       tags: VALUES.tags.filter(() => random.chance(0.5)),
       stamp: this.#stamps,
@@ -239,7 +227,7 @@ export class Round {
         (error: KvorumError) => ({ error }),
       );
       this.#shadow.catchUp();
-      return { program, beganMs, endedMs: world.nowMs, isGuaranteed: this.#verifiedMs <= beganMs, ...outcome };
+      return { program, beganMs, endedMs: world.nowMs, ...outcome };
     });
   }
 }

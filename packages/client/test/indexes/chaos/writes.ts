@@ -3,7 +3,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { LEASE_TTL_MS_MIN } from '@kvorum/common';
 import type { RandomStream } from '../../../../../simulations/src/world/random-stream.ts';
 import type { Client, IndexedBucket } from '../../../src/index.ts';
-import { UniqueViolationError } from '../../../src/index.ts';
 import { collect } from '../../shared-cluster.ts';
 import { entriesOf } from '../support.ts';
 import type { User } from './users.ts';
@@ -135,30 +134,12 @@ export const revertPrefix: Write = {
 
 export const reindex: Write = { name: 'reindex', changes: none, run: ({ users }) => users.reindex() };
 
-/** Builds the indexes. It deletes the duplicates that would keep a unique index unbuilt. */
-export const build: Write = {
-  name: 'build',
-  changes: all,
-  run: async ({ users }) => {
-    for (;;) {
-      const outcome = await users.reindex().catch((error: unknown) => error);
-      if (!(outcome instanceof Error)) return;
-      if (!(outcome instanceof UniqueViolationError)) throw outcome;
-      for (const { key } of outcome.duplicates) await users.delete(key);
-    }
-  },
-};
-
-/** Drops an index and builds it again. */
+/** Drops an index that the other programs still use, so that they build it again. */
 export const rebuild: Write = {
-  name: 'drop and rebuild',
-  changes: all,
-  run: async (given) => {
-    const { client, users, random } = given;
-    await client.bucket(users.name, { indexes: {} }).reindex({ drop: [random.pick(INDEX_NAMES)] });
-    await sleep(random.int(0, 50));
-    await build.run(given);
-  },
+  name: 'drop',
+  changes: none,
+  run: ({ client, users, random }) =>
+    client.bucket(users.name, { indexes: {} }).reindex({ drop: [random.pick(INDEX_NAMES)] }),
 };
 
 function toEntry(name: string, run: (entry: string, given: Arguments) => Promise<unknown>): Write {

@@ -114,7 +114,7 @@ function IndexRow({ index, bucket }: { readonly index: Index; readonly bucket: B
         ) : (
           <>
             <Badge tone="warn">{index.state === 'building' ? 'Building' : 'Not built'}</Badge>
-            <small class="muted">Look-ups fail until the bucket's reindex() has finished.</small>
+            <small class="muted">Look-ups scan the bucket until the index is built.</small>
           </>
         )}
       </td>

@@ -29,7 +29,7 @@ async function intercepting(intercept: () => Promise<unknown> | undefined): Prom
   return other;
 }
 
-/** Returns the callbacks of the pauses that migrations begin, by which a test ends them. */
+/** Returns the callbacks of the pauses that background builds begin, by which a test ends them. */
 function heldPauses(): { delayMs: number; end: () => void }[] {
   const pauses: { delayMs: number; end: () => void }[] = [];
   const setRealTimer = backgroundClock.setTimer.bind(backgroundClock);
@@ -85,23 +85,9 @@ describe('the registration of an index', () => {
     await client.bucket('dropped', { indexes: {} }).reindex({ drop: ['email', 'team'] });
     expect(await registrationOf(client, users)).toEqual({ states: ['absent'], marked: [] });
   });
-
-  it('is left out with one warning if the cluster has no room, and the index works without it', async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-    onTestFinished(() => warn.mockRestore());
-    const noRoom = { reply: { type: 'result', result: { type: 'index-registered', state: undefined } } };
-    await using other = await intercepting(() => Promise.resolve(noRoom));
-    const users = other.bucket('full', { schema, indexes });
-    await users.put('ada', { email: 'a' });
-    await users.put('ada', { email: 'b' });
-    await client.bucket('full').put('ben', { email: 'c' });
-    await users.reindex();
-    expect(await keysOf(users.index('email').scan())).toEqual(['ada', 'ben']);
-    expect(warn.mock.calls.map(([, { code }]) => code)).toEqual(['KVORUM_INDEX_UNREGISTERED']);
-  });
 });
 
-describe('the migration of a built index', () => {
+describe('the background build', () => {
   it('follows a look-up, adds the missing entries, and lists all', async () => {
     const users = await unregistered('old', { ben: { email: 'b', team: 'x' } });
     await Promise.all([users.index('email').get('b'), users.index('team').getAll('x')]);
