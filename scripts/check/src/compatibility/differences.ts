@@ -96,6 +96,28 @@ export const EXPECTED_DIFFERENCES: readonly Difference[] = [
     ],
     ['client/test/indexes/indexes.test.ts', 'bad-cursor', 'bad input > refuses bad names, values and options'],
   ),
+  ...replaced(
+    'An index that is not ready scans its bucket, and reindex() reports a full table.',
+    [
+      'client/test/indexes/reindex.ci.test.ts',
+      'instead of rejecting',
+      'an index that is not built > refuses look-ups, takes writes, and keeps its values unique',
+      'reindex > reports duplicates, and builds the index once they are gone',
+      'reindex > stops at an invalid record, unless the bucket skips it',
+      'reindex > follows a changed definition, and drops only the undeclared indexes that are named',
+      'reindex > does not finish an index that was dropped meanwhile',
+    ],
+    [
+      'client/test/indexes/several-values.test.ts',
+      'instead of rejecting',
+      'an index with several values per record > is another index than one that is declared with key under its name',
+    ],
+    [
+      'client/test/indexes/migration.ci.test.ts',
+      'no room to register',
+      'the registration of an index > is left out with one warning if the cluster has no room, and the index works without it',
+    ],
+  ),
   ...replaced('A subscription begins when its command arrives.', [
     'redis/test/subscription-order.test.ts',
     'to be',
