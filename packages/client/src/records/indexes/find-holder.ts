@@ -5,7 +5,8 @@ import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions } from '../../calls/key-value.ts';
 import { badRequest } from '../../calls/options/arguments.ts';
 import { buildInBackground } from './background-builds.ts';
-import type { Lead, OnRead } from './look-up.ts';
+import type { Lead } from './lead.ts';
+import type { OnRead } from './look-up.ts';
 import { LookUp } from './look-up.ts';
 import type { StoredIndex } from './stored-index.ts';
 

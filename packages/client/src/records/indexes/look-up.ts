@@ -24,16 +24,17 @@ import type {
   IndexState,
 } from '@kvorum/common/internal';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
-import { textDecoder } from '../../calls/boundary/results.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions, ServedBy } from '../../calls/key-value.ts';
 import { checkLevel, keyBytes } from '../../calls/options/arguments.ts';
 import type { Answered } from '../../keys/reads/range-reads.ts';
-import type { GroupPage, Scanned } from '../../keys/reads/scan.ts';
+import type { GroupPage } from '../../keys/reads/scan.ts';
 import { buildInBackground } from './background-builds.ts';
 import { warnOfChangedFunction } from './index-warnings.ts';
 import type { Found } from './key-source.ts';
 import { KeySource } from './key-source.ts';
+import type { Lead } from './lead.ts';
+import { leadOf } from './lead.ts';
 import type { MarkedRecord, States, Wants } from './unsettled-records.ts';
 import { candidatesAmong, lastMarkRead, readMarkedSince, recordsOf } from './unsettled-records.ts';
 import { scanRecords } from './record-scans.ts';
@@ -44,14 +45,6 @@ import type { Settler } from './settler.ts';
 import { settlerOf } from './settler.ts';
 import type { Located, StoredIndex } from './stored-index.ts';
 import { repeatAfterSplit } from '../../partitions/walk.ts';
-
-/** An entry or a candidate: a reason to read a record. */
-export interface Lead {
-  readonly entryKey: string;
-  /** The record's key within the bucket. */
-  readonly key: string;
-  readonly entry?: Scanned<IndexEntry> | undefined;
-}
 
 /** What a group has said about its marks. */
 interface Report {
@@ -315,10 +308,6 @@ export class LookUp<Output> {
   #add(candidates: readonly Lead[]): void {
     for (const candidate of candidates) this.#candidates.push(candidate);
   }
-}
-
-export function leadOf(index: StoredIndex, entry: Scanned<IndexEntry>): Lead {
-  return { entryKey: textDecoder.decode(entry.key), key: index.holderIn(entry.holder), entry };
 }
 
 /** Whether a read with these options may return a state that is older than one which the client has seen. */

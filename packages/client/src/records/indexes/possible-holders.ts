@@ -8,7 +8,7 @@ import { groupOfKey } from '@kvorum/common';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import { buildForWrite } from './first-write.ts';
 import { KeySource } from './key-source.ts';
-import type { Lead } from './look-up.ts';
+import type { Lead } from './lead.ts';
 import { LookUp } from './look-up.ts';
 import { scanRecords } from './record-scans.ts';
 import type { Wanted } from './record-search.ts';

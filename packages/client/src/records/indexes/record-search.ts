@@ -4,7 +4,7 @@
  * State: the leads that it has found. Invariant: a search in order holds at most twice its `leadsMax`, and ends with
  * the first leads after `after`. Its caller gets the rest from further searches.
  */
-import type { Lead } from './look-up.ts';
+import type { Lead } from './lead.ts';
 import type { Positions, StoredIndex } from './stored-index.ts';
 import type { Wants } from './unsettled-records.ts';
 
