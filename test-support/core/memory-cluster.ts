@@ -224,7 +224,7 @@ export class MemoryCluster {
     this.#servers.delete(port);
   }
 
-  /** With 0, it only ends the turns that are under way. */
+  /** Advances simulated time. A duration of 0 only completes the nodes' current event-loop turns. */
   run(ms: number): void {
     this.#world.runFor(ms);
   }

@@ -1,8 +1,8 @@
 /**
  * Implements `bucket.migrate()`. Stateless.
  *
- * Instances take no lock. One that loses a commit on the ledger watches the ledger, and goes on when that stands still.
- * The wait only saves work, so a crashed or slow instance harms nobody.
+ * Instances take no lock. An instance whose commit conflicts on the ledger watches that key, and resumes once the key
+ * has stopped changing. The wait only avoids duplicate work, so a crashed or slow instance blocks no other.
  */
 import { KvorumError } from '@kvorum/common';
 import { keepingErrors } from '../../calls/boundary/call-error.ts';
@@ -16,7 +16,7 @@ import { MigrationPass } from './migration-pass.ts';
 import { checkSteps } from './migration-steps.ts';
 import type { MigrateOptions, MigrationProgress } from '../buckets/migrations.ts';
 
-/** How long the ledger must stand still before a waiting instance takes over. */
+/** How long the ledger must stay unchanged before a waiting instance resumes the migration. */
 const STANDSTILL_MS = 1000;
 
 export async function migrateBucket(
