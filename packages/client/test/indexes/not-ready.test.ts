@@ -7,7 +7,7 @@ import type { Client } from '../../src/index.ts';
 import { indexesOf } from '../../src/records/indexes/bucket-indexes.ts';
 import { lacksRoom } from '../../src/records/indexes/background-builds.ts';
 import { KeySource } from '../../src/records/indexes/key-source.ts';
-import { refusal } from '../shared-cluster.ts';
+import { collect, refusal } from '../shared-cluster.ts';
 import { indexes, keysOf, refuseRegistrations, schema } from './support.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 3 });
@@ -138,7 +138,8 @@ describe('an index that is not ready', () => {
     await eventually(async () => expect(waits).toHaveBeenCalledTimes(later.length));
     scans.release();
     expect(await keysOf(Promise.all([first, ...later]))).toEqual(['cy', 'abe', 'ben', 'ada']);
-    expect(scans.started()).toBe(2);
+    // The write has made the first call scan again, at a snapshot.
+    expect(scans.started()).toBe(3);
   });
 
   it.each([false, true])('reads a range that is longer than one scan keeps, with reverse: %s', async (reverse) => {
@@ -180,6 +181,71 @@ describe('an index that is not ready', () => {
       .catch((thrown: unknown) => thrown);
     expect(error).toMatchObject(refusal('index-not-built', /not ready yet.*reindex\(\)/));
     expect(error).not.toHaveProperty('reason');
+  });
+});
+
+describe.each([
+  ['during', true],
+  ['after', false],
+])('a unique value that an unaware writer moves %s every scan', (_, isDuring) => {
+  /** A scan reads the keys below `m` and the others separately, as if they were two pages. */
+  async function bucketWithMovingValue(prepare: (other: Client) => void) {
+    const name = await existing({ z: { email: 'v' } });
+    const other = await connect(prepare);
+    let holder = 'z';
+    const moveTo = (key: string) => {
+      const atomic = client.atomic().delete(`${name}/${holder}`).put(`${name}/${key}`, '{"email":"v"}');
+      holder = key;
+      return atomic.commit();
+    };
+    const { records } = KeySource.prototype;
+    vi.spyOn(KeySource.prototype, 'records').mockImplementation(async function* (this: KeySource, ...args) {
+      // A build's test for an empty bucket.
+      if (args[2] !== undefined) return yield* records.apply(this, args);
+      const page = async (isFirst: boolean) =>
+        (await collect(records.apply(this, args))).filter(({ key }) => key < `${name}/m` === isFirst);
+      await moveTo('y');
+      const first = await page(true);
+      if (isDuring) await moveTo('a');
+      const second = await page(false);
+      await moveTo('b');
+      yield* [...first, ...second];
+    });
+    return other.bucket(name, { schema, indexes: { email: indexes.email } });
+  }
+
+  it.each([{}, { level: 'linearizable:any' }])('is found by a get with %o', async (options) => {
+    const users = await bucketWithMovingValue(refuseWrites);
+    expect((await users.index('email').get('v', options))?.value).toEqual({ email: 'v' });
+  });
+
+  it('cannot be claimed', async () => {
+    const users = await bucketWithMovingValue(refuseRegistrations);
+    await expect(users.create('eve', { email: 'v' })).rejects.toMatchObject(refusal('unique-violation'));
+  });
+});
+
+describe('a scan for a unique value', () => {
+  const snapshotsOf = ({ mock }: { mock: { calls: Parameters<typeof KeySource.open>[] } }) =>
+    mock.calls.filter(([, { snapshot }]) => snapshot).length;
+
+  it('pauses no writer for a small bucket that does not change', async () => {
+    const users = (await connect(refuseWrites)).bucket(await existing(), { schema, indexes });
+    const opens = vi.spyOn(KeySource, 'open');
+    expect(await users.index('email').get('d')).toBeUndefined();
+    expect(snapshotsOf(opens)).toBe(0);
+  });
+
+  it('reads a large bucket from a snapshot, and from another if that is lost', async () => {
+    const large = { email: 'large', team: 'x'.repeat(600_000) };
+    const name = await existing({ one: large, two: { ...large, email: 'b' } });
+    const users = (await connect(refuseWrites)).bucket(name, { schema, indexes: { email: indexes.email } });
+    const opens = vi.spyOn(KeySource, 'open');
+    vi.spyOn(KeySource.prototype, 'keepAlive').mockImplementationOnce(() => {
+      throw new KvorumError('snapshot-expired', 'a node has failed');
+    });
+    expect((await users.index('email').get('b'))?.key).toBe('two');
+    expect(snapshotsOf(opens)).toBe(2);
   });
 });
 

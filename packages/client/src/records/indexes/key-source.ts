@@ -22,6 +22,8 @@ export interface ScannedKey extends Versioned {
   readonly key: string;
 }
 
+export type FoundKey = ScannedKey & Found;
+
 export interface TextRange {
   readonly prefix?: string;
   readonly from?: string;
@@ -78,7 +80,7 @@ export class KeySource {
   }
 
   /** Omits the keys that are not text, which no bucket can name. With the detail `keys`, the values are empty. */
-  async *scan(wanted: TextRange, detail: ScanDetail = 'values'): AsyncGenerator<ScannedKey, void, undefined> {
+  async *scan(wanted: TextRange, detail: ScanDetail = 'values'): AsyncGenerator<FoundKey, void, undefined> {
     const { reverse = false, likelyKeys, prefix = '' } = wanted;
     const groups = groupsOfPrefix(this.layout, Buffer.from(prefix));
     const entries = scanGroups(
@@ -87,8 +89,8 @@ export class KeySource {
       { range: keyRange(wanted), reverse, limit: Infinity, likelyKeys },
       detail,
     );
-    for await (const { key, version, value = NO_VALUE } of entries)
-      if (isUtf8(key)) yield { key: textDecoder.decode(key), version, value: new Uint8Array(value) };
+    for await (const { key, version, value = NO_VALUE, served } of entries)
+      if (isUtf8(key)) yield { key: textDecoder.decode(key), version, value: new Uint8Array(value), served };
   }
 
   /** Scans a bucket's records. The bucket's prefix alone is no record's key. */
@@ -96,7 +98,7 @@ export class KeySource {
     format: BucketFormat<unknown>,
     detail: ScanDetail = 'values',
     likelyKeys?: number,
-  ): AsyncGenerator<ScannedKey, void, undefined> {
+  ): AsyncGenerator<FoundKey, void, undefined> {
     for await (const stored of this.scan({ prefix: format.prefix, likelyKeys }, detail))
       if (stored.key !== format.prefix && !isIndexKey(format.shortKey(stored.key))) yield stored;
   }

@@ -2,6 +2,7 @@
 import type { IndexEntry } from '@kvorum/common/internal';
 import { textDecoder } from '../../calls/boundary/results.ts';
 import type { Scanned } from '../../keys/reads/scan.ts';
+import type { Found } from './key-source.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 /** An entry or a candidate: a reason to read a record. */
@@ -10,6 +11,8 @@ export interface Lead {
   /** The record's key within the bucket. */
   readonly key: string;
   readonly entry?: Scanned<IndexEntry> | undefined;
+  /** The record as a scan for a unique value has seen it. The value may have moved on since. */
+  readonly seen?: Found | undefined;
 }
 
 export function leadOf(index: StoredIndex, entry: Scanned<IndexEntry>): Lead {

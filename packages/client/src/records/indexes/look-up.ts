@@ -143,8 +143,9 @@ export class LookUp<Output> {
     return { entries, count: entries.length, next, served };
   }
 
-  /** Returns the record of a lead. It needs no request if the record has come with its entry. */
-  async recordOf({ key, entry }: Lead): Promise<Found | undefined> {
+  /** Returns the record of a lead. It needs no request if the record has come with its entry, or from a scan. */
+  async recordOf({ key, entry, seen }: Lead): Promise<Found | undefined> {
+    if (seen !== undefined) return { ...seen, value: new Uint8Array(seen.value) };
     if (entry?.record === undefined) return this.source.get(this.index.format.fullKey(key));
     this.#onRead?.(this.index.format.fullKey(key), entry.record, entry.served);
     return { value: new Uint8Array(entry.record.value), version: entry.record.version, served: entry.served };

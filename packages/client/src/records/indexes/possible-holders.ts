@@ -19,8 +19,8 @@ import type { StoredIndex } from './stored-index.ts';
 /** A node limits the time that one client's reads may take. */
 const READS_AT_ONCE = 64;
 
-/** Returns keys within the bucket. They prove nothing, so the caller reads their records. */
-export type PossibleHolders = (entryKey: string) => string[];
+/** The leads prove nothing, so the caller reads each record that no scan has seen. */
+export type PossibleHolders = (entryKey: string) => Lead[];
 
 /** Prepares a write that adds these entries to an index. If the index is not ready, it starts the build. */
 export async function prepareToAdd(
@@ -38,8 +38,8 @@ export async function prepareToAdd(
   const open = () => LookUp.open(context, index, wanted, options);
   const settled = await LookUp.use(open, (lookUp) => settle(lookUp, entryKeys));
   const leads = settled ?? (await buildAndScan(source, index, wanted));
-  const holders = new Map(Array.from(entryKeys, (entryKey): [string, string[]] => [entryKey, []]));
-  for (const lead of leads) holders.get(lead.entryKey)?.push(lead.key);
+  const holders = new Map(Array.from(entryKeys, (entryKey): [string, Lead[]] => [entryKey, []]));
+  for (const lead of leads) holders.get(lead.entryKey)?.push(lead);
   return (entryKey) => holders.get(entryKey) ?? [];
 }
 

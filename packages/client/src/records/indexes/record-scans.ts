@@ -5,13 +5,18 @@
  *
  * Invariants:
  * 1. A call relies only on a scan that began after the call did, so it finds each record that matches throughout.
- * 2. One shared scan runs at a time. It stops when its calls have given up.
+ * 2. A shared scan finds a holder of each unique value that some record has at every instant. It reads a cluster
+ *    snapshot for that, unless the bucket is small and nobody stores a record meanwhile: a snapshot pauses all writers.
+ * 3. One shared scan runs at a time. It stops when its calls have given up.
  */
 import { KvorumError } from '@kvorum/common';
 import type { ClientContext } from '../../calls/context.ts';
+import { isLostSnapshot } from '../../core/procedures/snapshot-read.ts';
 import { lacksRoom } from './background-builds.ts';
 import { IndexMemory } from './index-memory.ts';
+import type { FoundKey } from './key-source.ts';
 import { KeySource } from './key-source.ts';
+import { readIfQuiet } from './quiet-records.ts';
 import type { RecordSearch } from './record-search.ts';
 import { describeNoRoom } from './registration.ts';
 import { awaitShared } from './shared-work.ts';
@@ -30,7 +35,9 @@ export async function scanRecords(source: KeySource, search: RecordSearch): Prom
   const { context, options } = source;
   const { index } = search;
   const timeoutMs = context.timeoutOf(options);
-  const { searches, done } = source.readsFromLeaders ? queues.of(context, index).next(index) : ownScan(source, index);
+  const isLinearizable =
+    source.readsFromLeaders || (options.level === 'linearizable:any' && options.fallback !== 'weaker');
+  const { searches, done } = isLinearizable ? queues.of(context, index).next(index) : ownScan(source, index);
   searches.set(search, timeoutMs);
   try {
     await awaitShared(context, done, { signal: options.signal, timeoutMs }, () => tooSlow(context, index));
@@ -63,7 +70,28 @@ class ScanQueue {
     this.#next = undefined;
     if (searches.size === 0) return;
     const timeoutMs = [...searches.values()].reduce((max, each) => Math.max(max, each), this.#context.timeoutMs);
-    await showRecords(await KeySource.open(this.#context, { timeoutMs }), index, searches);
+    const context = this.#context;
+    if (![...searches.keys()].some((search) => search.isForUniqueValues))
+      return showRecords(await KeySource.open(context, { timeoutMs }), index, searches);
+    const records = await KeySource.use(context, { timeoutMs }, (source) => readIfQuiet(source, index.format));
+    if (records === undefined) return this.#showSnapshot(index, searches, timeoutMs);
+    for (const stored of records) await showRecord(stored, index, searches);
+  }
+
+  /** Starts again if a node's failure ends the snapshot, or if the cluster was too unsteady to take one. */
+  async #showSnapshot(index: StoredIndex, searches: Scan['searches'], timeoutMs: number): Promise<void> {
+    while (searches.size > 0) {
+      let source: KeySource | undefined;
+      try {
+        source = await KeySource.open(this.#context, { timeoutMs, snapshot: true });
+        return await showRecords(source, index, searches);
+      } catch (error) {
+        if (!isLostSnapshot(error) && !(error instanceof KvorumError && error.code === 'conflict')) throw error;
+        for (const search of searches.keys()) search.restart();
+      } finally {
+        source?.release();
+      }
+    }
   }
 }
 
@@ -73,22 +101,26 @@ function ownScan(source: KeySource, index: StoredIndex): Scan {
   return { searches, done: showRecords(source, index, searches) };
 }
 
-async function showRecords(source: KeySource, { format }: StoredIndex, searches: Scan['searches']): Promise<void> {
-  for await (const stored of source.records(format)) {
+async function showRecords(source: KeySource, index: StoredIndex, searches: Scan['searches']): Promise<void> {
+  for await (const stored of source.records(index.format)) {
     if (searches.size === 0) return;
     source.keepAlive();
-    const key = format.shortKey(stored.key);
-    // Each bucket object has its own function.
-    const positionsByIndex = new Map<StoredIndex, Positions>();
-    for (const search of searches.keys()) {
-      const { index } = search;
-      // The codec may keep or change the bytes that it is given.
-      const positions =
-        positionsByIndex.get(index) ??
-        (await index.positionsOfStored(key, { version: stored.version, value: new Uint8Array(stored.value) }));
-      positionsByIndex.set(index, positions);
-      search.consider(key, positions);
-    }
+    await showRecord(stored, index, searches);
+  }
+}
+
+async function showRecord(stored: FoundKey, { format }: StoredIndex, searches: Scan['searches']): Promise<void> {
+  const key = format.shortKey(stored.key);
+  // Each bucket object has its own function.
+  const positionsByIndex = new Map<StoredIndex, Positions>();
+  for (const search of searches.keys()) {
+    const { index } = search;
+    // The codec may keep or change the bytes that it is given.
+    const positions =
+      positionsByIndex.get(index) ??
+      (await index.positionsOfStored(key, { version: stored.version, value: new Uint8Array(stored.value) }));
+    positionsByIndex.set(index, positions);
+    search.consider(key, positions, stored);
   }
 }
 

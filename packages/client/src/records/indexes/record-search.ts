@@ -4,6 +4,7 @@
  * State: the leads that it has found. Invariant: a search in order holds at most twice its `leadsMax`, and ends with
  * the first leads after `after`. Its caller gets the rest from further searches.
  */
+import type { Found } from './key-source.ts';
 import type { Lead } from './lead.ts';
 import type { Positions, StoredIndex } from './stored-index.ts';
 import type { Wants } from './unsettled-records.ts';
@@ -37,10 +38,21 @@ export class RecordSearch {
     this.#leadsMax = wanted.order === undefined ? Infinity : Math.min(likelyMatches + SPARE_LEADS, LEADS_MAX);
   }
 
-  consider(key: string, positions: Positions): void {
+  /** Whether the search must also find a value that moves from one record to another during the scan. */
+  get isForUniqueValues(): boolean {
+    return this.#wanted.order === undefined;
+  }
+
+  /** Forgets what a scan that has failed has shown. */
+  restart(): void {
+    this.#leads.length = 0;
+    this.#last = undefined;
+  }
+
+  consider(key: string, positions: Positions, stored: Found): void {
     for (const [entryKey, position] of positions) {
       if (!this.#wanted.wants(entryKey, position)) continue;
-      const lead = { entryKey, key };
+      const lead = { entryKey, key, seen: this.isForUniqueValues ? stored : undefined };
       if (this.#after !== undefined && this.#compare(lead, this.#after) <= 0) continue;
       if (this.#last !== undefined && this.#compare(lead, this.#last) > 0) continue;
       this.#leads.push(lead);

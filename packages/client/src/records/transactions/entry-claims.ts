@@ -9,6 +9,7 @@ import type { CheckedRead, Move, RecordChange } from './entry-moves.ts';
 import type { PossibleHolders } from '../indexes/possible-holders.ts';
 import { prepareToAdd } from '../indexes/possible-holders.ts';
 import type { KeySource } from '../indexes/key-source.ts';
+import type { Lead } from '../indexes/lead.ts';
 import { UniqueViolationError } from '../indexes/unique-violation-error.ts';
 
 export interface RecordMove extends Move {
@@ -96,24 +97,24 @@ export class EntryClaims {
   async #enter(move: RecordMove, entryKey: string, possibleHolders: PossibleHolders): Promise<Assignment['held']> {
     const isKept = move.from.has(entryKey);
     const entry = await this.#read(entryKey);
-    const named = entry === undefined ? [] : [move.index.holderIn(entry.value)];
-    if (isKept && named[0] === move.change.key) return [{ entryKey, isOwn: true }];
-    const others = isKept ? [this.#claimants.get(entryKey) as string] : possibleHolders(entryKey);
-    const rival = await this.#rivalAmong([...named, ...others], move, entryKey);
+    const named = entry === undefined ? [] : [{ entryKey, key: move.index.holderIn(entry.value) }];
+    if (isKept && named[0]?.key === move.change.key) return [{ entryKey, isOwn: true }];
+    const others = isKept ? [{ entryKey, key: this.#claimants.get(entryKey) as string }] : possibleHolders(entryKey);
+    const rival = await this.#rivalAmong([...named, ...others], move);
     if (rival === undefined) return [{ entryKey, isOwn: false }];
     // A duplicate that an unaware writer has stored can still be updated, and leaves the entry to its holder.
     if (isKept) return [];
     throw violation(move, rival);
   }
 
-  /** Returns another record that has the entry's value after this transaction. */
-  async #rivalAmong(keys: readonly string[], move: RecordMove, entryKey: string): Promise<string | undefined> {
+  /** Returns another record that has the entry's value after this transaction, or had it when a scan saw it. */
+  async #rivalAmong(leads: readonly Lead[], move: RecordMove): Promise<string | undefined> {
     const { change, index } = move;
-    for (const key of keys) {
+    for (const { entryKey, key, seen } of leads) {
       if (key === change.key) continue;
       const holds =
         this.#moves.get(key)?.to.has(entryKey) ??
-        (await index.belongsTo(entryKey, key, await this.#read(index.format.fullKey(key))));
+        (await index.belongsTo(entryKey, key, seen ?? (await this.#read(index.format.fullKey(key)))));
       if (holds) return key;
     }
     return undefined;
