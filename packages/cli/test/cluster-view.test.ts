@@ -79,6 +79,14 @@ test('status totals the backlog of indexes over the partitions, and does not cou
   expect(json.health.level).toBe('healthy');
 });
 
+test('status counts an index that is being built once, although every partition reports it', async () => {
+  const groupFields = { 1: { unreadyIndexes: 2 }, 2: { unreadyIndexes: 1 } };
+  const answers = { 1: { leading: true, groupFields }, 2: { groupFields }, 3: { groupFields } };
+  const { json, lines } = reportStatus(await view(answers), (_, text) => text);
+  expect(json.indexBacklog).toEqual({ unsettledRecords: 0, orphanedEntries: 0, unreadyIndexes: 2 });
+  expect(lines).toContain('indexes   2 being built, 0 unsettled records, 0 orphans');
+});
+
 test('a group whose leader has lost both followers is shown as "no majority"', async () => {
   const answers = { 1: { leading: true, suspects: [2, 3] } };
   expect((await view(answers)).groups[1]).toMatchObject({ leader: 1, state: 'no majority', silent: [2, 3] });

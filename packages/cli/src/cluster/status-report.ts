@@ -116,7 +116,8 @@ function indexRows(backlog: ClusterView['indexBacklog']): string[][] {
   if (backlog === undefined) return [];
   const records = pluralize(backlog.unsettledRecords, 'unsettled record');
   const entries = pluralize(backlog.orphanedEntries, 'orphan');
-  return [['indexes', `${records}, ${entries}`]];
+  const builds = backlog.unreadyIndexes === undefined ? '' : `${backlog.unreadyIndexes} being built, `;
+  return [['indexes', `${builds}${records}, ${entries}`]];
 }
 
 /** A cluster that has run no transaction across partitions gets no rows. */

@@ -96,6 +96,17 @@ describe('an index that is not ready', () => {
     expect(scans).not.toHaveBeenCalled();
   });
 
+  it("is in the node's status during its build", async () => {
+    const users = client.bucket(await existing(), { indexes: { team: indexes.team } });
+    const reported = async () => (await client.inspect(client.servers[0])).groups.map((each) => each.unreadyIndexes);
+    const scans = holdScans();
+    const building = users.reindex();
+    await eventually(async () => expect(await reported()).toContain(1));
+    scans.release();
+    await building;
+    expect(await reported()).not.toContain(1);
+  });
+
   it('is built by a write, although it has duplicates', async () => {
     const users = client.bucket(await existing({ ada: { email: 'a' }, twin: { email: 'a' } }), { schema, indexes });
     await users.put('ben', { email: 'b' });

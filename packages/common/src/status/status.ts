@@ -273,6 +273,8 @@ export type ReplicaFigures = {
   readonly unsettledRecords?: number;
   /** The stale index entries that the leader has yet to delete. Absent if there are none. */
   readonly orphanedEntries?: number;
+  /** The indexes whose build has begun and not ended. Absent if there are none. */
+  readonly unreadyIndexes?: number;
   /** The downtime that TTLs have not counted, because it exceeded 30 days. Only the leader that found it reports it. */
   readonly uncreditedMs?: number;
   /** True if the replica may have lost durable state and does not vote until it has caught up; absent otherwise. */

@@ -11,6 +11,8 @@ export interface IndexBacklog {
   /** The marks of all partitions. A record counts once for each index in which it is unsettled. */
   readonly unsettledRecords: number;
   readonly orphanedEntries: number;
+  /** The indexes that are being built. Absent if there are none. */
+  readonly unreadyIndexes?: number;
 }
 
 /** Returns undefined if there is no backlog. */
@@ -18,5 +20,8 @@ export function viewIndexBacklog(groups: readonly GroupView[]): IndexBacklog | u
   const total = (figure: keyof IndexBacklog): number =>
     groups.reduce((sum, { latest }) => sum + (latest?.[figure] ?? 0), 0);
   const [unsettledRecords, orphanedEntries] = [total('unsettledRecords'), total('orphanedEntries')];
+  // An index is registered in every partition.
+  const unreadyIndexes = Math.max(0, ...groups.map(({ latest }) => latest?.unreadyIndexes ?? 0));
+  if (unreadyIndexes > 0) return { unsettledRecords, orphanedEntries, unreadyIndexes };
   return unsettledRecords + orphanedEntries === 0 ? undefined : { unsettledRecords, orphanedEntries };
 }

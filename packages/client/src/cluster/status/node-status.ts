@@ -30,7 +30,7 @@ export interface GroupStatus
     IfReported<ReportedGroup, 'learner' | 'revision' | 'logLength' | 'copiedBytes' | 'restore'>,
     IfReported<ReportedGroup, 'configuration' | 'voters' | 'acceptedBallot' | 'splits'>,
     IfReported<ReportedGroup, 'intents' | 'oldestIntentAgeMs' | 'oldestIntentHome' | 'commitRecords'>,
-    IfReported<ReportedGroup, 'unsettledRecords' | 'orphanedEntries'> {}
+    IfReported<ReportedGroup, 'unsettledRecords' | 'orphanedEntries' | 'unreadyIndexes'> {}
 
 /** The status of one node, returned by `inspect`. `diskFull`, `diskLow` and `saturated` are absent unless true. */
 export interface NodeStatus
@@ -98,7 +98,7 @@ export function parseNodeStatus(json: string): NodeStatus | undefined {
       ...(group.learner === true && { learner: true }),
       ...numbersAt(group, ['configuration', 'revision', 'logLength', 'copiedBytes', 'splits']),
       ...numbersAt(group, ['intents', 'oldestIntentAgeMs', 'oldestIntentHome', 'commitRecords']),
-      ...numbersAt(group, ['unsettledRecords', 'orphanedEntries']),
+      ...numbersAt(group, ['unsettledRecords', 'orphanedEntries', 'unreadyIndexes']),
       ...(Array.isArray(group.voters) && { voters: group.voters.map(number) }),
       ...(Array.isArray(group.acceptedBallot) && { acceptedBallot: group.acceptedBallot.map(number) }),
       ...(isRecord(group.restore) && { restore: restoreStatus(group.restore) }),

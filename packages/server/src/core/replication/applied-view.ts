@@ -57,6 +57,7 @@ export class AppliedView<T extends LogTypes> implements AppliedState {
     if (this.coordination === undefined) return fields;
     const { intents, decisions, indexes } = this.coordination;
     const { marks, orphans } = indexes.backlog;
+    const unreadyIndexes = indexes.registrations.filter(({ isVerified }) => !isVerified).length;
     const [oldest] = intents.all;
     return {
       ...fields,
@@ -71,6 +72,7 @@ export class AppliedView<T extends LogTypes> implements AppliedState {
       ...(decisions.size > 0 && { commitRecords: decisions.size }),
       ...(marks > 0 && { unsettledRecords: marks }),
       ...(orphans > 0 && { orphanedEntries: orphans }),
+      ...(unreadyIndexes > 0 && { unreadyIndexes }),
     };
   }
 
