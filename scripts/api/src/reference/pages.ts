@@ -230,7 +230,8 @@ function errors(root: string): string[] {
   const describeReason = docComments(path.join(root, 'packages/common/src/errors/reasons.ts'));
   const reasons = Object.entries(internal.reasonCodes).map(([reason, code]) => [
     `\`${reason}\``,
-    `\`${code}\``,
+    // The client adds this second code, which no node sends.
+    reason === 'table-full' ? `\`${code}\`, \`index-not-built\`` : `\`${code}\``,
     describeReason(reason),
   ]);
   return [
