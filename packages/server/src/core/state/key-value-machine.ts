@@ -43,7 +43,7 @@ import { ENTRY_WORK_BYTES_MAX, tooMuchWork } from './state-machine.ts';
 import type { LoadedTables, MachineOptions, PinnedTables, Tables } from './tables.ts';
 import { loadTables } from './tables.ts';
 
-/** A longer command may name many keys. */
+/** A longer command may name many keys, so it counts as several in the probe's sample. */
 const SHORT_COMMAND_BYTES = 512;
 /** Only an extended transaction has a longer encoding. Replicas must agree on this bound, so it never changes. */
 const ORDINARY_COMMAND_BYTES_MAX = 1.5 * 1024 * 1024;
@@ -280,8 +280,8 @@ export class KeyValueMachine implements StateMachine {
     for (const cursor = new CommandCursor(commands); cursor.next();) {
       const { type, start, end } = cursor;
       if (type === 'put' && !putsRead && !indexes.mayConcern(cursor.bytes, cursor.keyStart, cursor.keyEnd)) continue;
-      const readsMany = type === 'delete-range' || (!isBasicType(type) && end - start > SHORT_COMMAND_BYTES);
-      if (!readsMany && !probe.takeSample()) continue;
+      const weight = isBasicType(type) ? 1 : Math.max(1, (end - start) / SHORT_COMMAND_BYTES);
+      if (type !== 'delete-range' && !probe.takeSample(weight)) continue;
       const command = cursor.decode();
       executorOf(command).probe?.(this.#tables, command, probe, principal);
     }

@@ -6,10 +6,12 @@
 import { COLD, isWarm } from '../storage/cold-read.ts';
 import type { AppliedStateStorage } from '../storage/storage-ports.ts';
 
-const SAMPLE_INTERVAL = 8;
+/** The intervals between samples cycle from 1 to this. A fixed one could always hit the same kind of step. */
+const SAMPLE_INTERVAL_MAX = 15;
 
 export class ReadProbe {
   readonly #storage: Pick<AppliedStateStorage, 'isSlow'>;
+  #interval = 8;
   #skipped = 0;
   #isCold = false;
   #listedEntries = 0;
@@ -27,10 +29,13 @@ export class ReadProbe {
     this.#listedEntries += entries;
   }
 
-  /** Whether the next command or key is to be probed. */
-  takeSample(): boolean {
-    this.#skipped = (this.#skipped + 1) % SAMPLE_INTERVAL;
-    return this.#skipped === 0 || this.#storage.isSlow === true;
+  /** Whether the next command or key is to be probed. It counts as `weight` of them. */
+  takeSample(weight = 1): boolean {
+    this.#skipped += weight;
+    if (this.#skipped < this.#interval) return this.#storage.isSlow === true;
+    this.#skipped = 0;
+    this.#interval = (this.#interval % SAMPLE_INTERVAL_MAX) + 1;
+    return true;
   }
 
   /** A cold read does not stop the probe, so that the loads of all its reads overlap. */
