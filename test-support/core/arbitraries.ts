@@ -108,6 +108,7 @@ const indexCheck = fc.oneof(
   tagged('index', { key: bytes, marker: bytes, since: optional(uint), settled: optional(uint) }),
   tagged('orphan', orphan),
   tagged('unlisted', orphan),
+  tagged('chain', { key: bytes, chain: uint, position: uint }),
 );
 const indexStep = fc.oneof(
   tagged('put', {

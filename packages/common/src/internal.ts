@@ -129,7 +129,7 @@ export { hasWholeTag } from './key-value/tag-rule.ts';
 export { keyAfter } from './keys/records.ts';
 export { isSlackCheck, SLACK_ID_START } from './key-value/slack-check.ts';
 export { batchesOfPlans, failedPlans, joinPlans, type Plan } from './key-value/plans.ts';
-export type { Steps } from './key-value/transactions.ts';
+export type { ChainCheck, Steps } from './key-value/transactions.ts';
 export { extendedOverheadOf, groupsOfSteps, stepBytes } from './key-value/transactions.ts';
 export {
   bucketPrefixOf,

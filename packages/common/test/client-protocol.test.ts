@@ -76,7 +76,7 @@ describe('requests', () => {
       'execute local-read open-session read revision gets',
       ...generatedTypes.operations,
       'version exists value touch expire none keep initial-ttl past-deadline unix-deadline lease',
-      'absent-or-value index orphan unlisted cover mark unmark delete-entry drop-orphan relist-orphan',
+      'chain absent-or-value index orphan unlisted cover mark unmark delete-entry drop-orphan relist-orphan',
     ];
     expect(kinds.seen).toEqual(new Set(expected.join(' ').split(' ')));
   });

@@ -20,6 +20,9 @@ export function passes(model: GroupModel, check: TransactionCheck): boolean {
     case 'orphan':
     case 'unlisted':
       return false;
+    // The model sees commands without their requests.
+    case 'chain':
+      return check.position === 0;
     case 'lock':
       return model.queueOf(key).some(({ token, permits }, place) => token === check.token && place < permits);
   }

@@ -6,6 +6,7 @@ import type { Reader, Writer } from '../encoding/codec.ts';
 import type { GroupId } from '../ids.ts';
 import type { Layout } from '../layout/layout.ts';
 import { groupOfKey } from '../layout/partitions.ts';
+import { hasRule } from '../settings/features.ts';
 import {
   EXTENDED_TRANSACTION_BYTES_MAX,
   EXTENDED_TRANSACTION_STEPS_MAX,
@@ -52,7 +53,20 @@ export type TransactionCheck =
   | { readonly type: 'lock'; readonly key: Uint8Array; readonly token: Version }
   /** The key is absent or has this value: a unique entry is free, or names this record. */
   | { readonly type: 'absent-or-value'; readonly key: Uint8Array; readonly value: Uint8Array }
-  | IndexCheck;
+  | IndexCheck
+  | ChainCheck;
+
+/**
+ * Lets a client send commits that depend on each other in one request. Position 0 always passes. A later one passes if
+ * the request's previous command had the previous position in the same chain, and has written at the previous revision.
+ * Nothing has then changed since that command. `key` only routes the check. @internal
+ */
+export interface ChainCheck {
+  readonly type: 'chain';
+  readonly key: Uint8Array;
+  readonly chain: number;
+  readonly position: number;
+}
 
 /** @internal */
 export type TransactionOperation =
@@ -128,7 +142,7 @@ export interface Rejected {
 }
 
 // A type's index is its tag on the wire.
-const checkTypes = ['version', 'exists', 'value', 'lock', 'absent-or-value', ...indexCheckTypes] as const;
+const checkTypes = ['version', 'exists', 'value', 'lock', 'absent-or-value', ...indexCheckTypes, 'chain'] as const;
 const operationForms = [
   'put',
   'delete',
@@ -155,6 +169,11 @@ export const stepsDefinition = {
   write: (writer, { checks, operations }) => void writer.list(checks, writeCheck).list(operations, writeOperation),
   payloadBytes: (command) => dataBytes(command) + STEP_BYTES * (command.checks.length + command.operations.length),
   problem: transactionProblem,
+  // The client may have seen the finalize before this node.
+  targetProblem: ({ checks }, { layout }) =>
+    hasRule(layout, 'chainChecks') || checks.every(({ type }) => type !== 'chain')
+      ? undefined
+      : { code: 'unavailable', message: 'chained commits need "kvorum cluster finalize" first' },
   // `touch` and `expire` renew a TTL, or set one.
   grows: ({ operations }) => operations.some(addsData),
   deletes: ({ operations }) => operations.some(({ type }) => type === 'delete' || type === 'delete-entry'),
@@ -251,6 +270,7 @@ function writeCheck(writer: Writer, check: TransactionCheck): void {
   if (check.type === 'version') writer.uint(check.version);
   else if ('value' in check) writer.bytes(check.value);
   else if (check.type === 'lock') writer.uint(check.token);
+  else if (check.type === 'chain') writer.uint(check.chain).uint(check.position);
   else if (check.type !== 'exists') writeIndexStep(writer, check);
 }
 
@@ -267,6 +287,8 @@ function readCheck(reader: Reader): TransactionCheck {
       return { type, key, value: reader.bytes(anyBytes) };
     case 'lock':
       return { type, key, token: reader.uint() };
+    case 'chain':
+      return { type, key, chain: reader.uint(), position: reader.uint() };
     case 'index':
     case 'orphan':
     case 'unlisted':
@@ -285,7 +307,8 @@ function skipCheck(reader: Reader): number {
   const keyBytes = reader.skipBytes(anyBytes);
   if (type === 'index' || type === 'orphan' || type === 'unlisted')
     return keyBytes + indexStepBytes(readIndexCheck(reader, type, SKIPPED_KEY));
-  if (type === 'version' || type === 'lock') reader.uint();
+  if (type === 'version' || type === 'lock' || type === 'chain') reader.uint();
+  if (type === 'chain') reader.uint();
   return keyBytes + (type === 'value' || type === 'absent-or-value' ? reader.skipBytes(anyBytes) : 0);
 }
 

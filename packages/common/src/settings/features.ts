@@ -54,6 +54,8 @@ const RULE_SINCE = {
   exclusiveRestores: 9,
   /** A restore can remove the tokens of an earlier restore without revoking them for good. */
   withdrawnTokens: 9,
+  /** A transaction can require that the previous command of its request has committed. */
+  chainChecks: 9,
 } as const;
 
 /** A layout or an entry's header. One that names no version has version 1. */

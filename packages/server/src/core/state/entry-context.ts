@@ -20,6 +20,7 @@ export class EntryContext implements ApplyContext {
   expiredKeys = 0;
   expiredKeysMax = EXPIRED_KEYS_MAX;
   isExpiryCut = false;
+  lastLink: ApplyContext['lastLink'];
   #revision: Version = 0;
 
   get revision(): Version {

@@ -349,6 +349,7 @@ export class GroupState {
         this.#context.principal = logged.principal ?? 0;
         this.#context.author = logged.author ?? '';
         this.#context.prefixes = logged.prefixes;
+        this.#context.lastLink = undefined;
         this.#sessions.beginRequest();
         const results = new Array<CommandOutcome>(commands.length);
         const command = new CommandCursor(commands);

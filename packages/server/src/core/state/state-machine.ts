@@ -87,6 +87,8 @@ export interface ApplyContext extends LogTime {
   readonly expiredKeysMax: number;
   /** Whether a limit has stopped the entry's expiry. The machine sets it. @internal */
   isExpiryCut: boolean;
+  /** The request's latest command that had a chain check and has written. The machine sets it. @internal */
+  lastLink?: { readonly chain: number; readonly position: number; readonly revision: Version } | undefined;
   /** Takes a further revision, above `after`. */
   nextRevision(after?: Version): Version;
 }

@@ -67,6 +67,12 @@ const queries: Query[] = [
   { type: 'lock-state', key, token: 0 },
 ];
 
+it('refuses a chain check before cluster version 9, so that the client retries', () => {
+  const request = execute({ ...atomic, checks: [{ type: 'chain', key, chain: 1, position: 0 }] });
+  expect(check(request)).toMatchObject({ code: 'unavailable' });
+  expect(check(request, { ...current, clusterVersion: 9 })).toBeUndefined();
+});
+
 it.each([
   ...commands.map((command) => [command.type, execute(command)] as const),
   ...queries.map((query) => [query.type, read(query)] as const),

@@ -88,7 +88,12 @@ export const transactionHandlers = defineHandlers({
     ...onSteps,
     run: ({ keys, leases }, command, revision, context) => {
       const prepared = prepare(keys, leases, command, revision, context);
-      return prepared.type === 'draft' ? commit(keys, prepared, context) : prepared;
+      if (prepared.type !== 'draft') return prepared;
+      const link = command.checks.find((check) => check.type === 'chain');
+      // The stand-in for a refused write has its checks, but no operations.
+      if (link !== undefined && command.operations.length > 0)
+        context.lastLink = { chain: link.chain, position: link.position, revision };
+      return commit(keys, prepared, context);
     },
   },
   // Its coordinator logs it only to look up a stored result.

@@ -26,7 +26,14 @@ import {
   TRANSACTION_BYTES_MAX,
   TRANSACTION_READ_BYTES_MAX,
 } from '@kvorum/common';
-import type { Failed, IndexCheck, IndexOperation, Steps, TransactionOutcome } from '@kvorum/common/internal';
+import type {
+  ChainCheck,
+  Failed,
+  IndexCheck,
+  IndexOperation,
+  Steps,
+  TransactionOutcome,
+} from '@kvorum/common/internal';
 import { hasRule, isIndexStep } from '@kvorum/common/internal';
 import type { Awareness, ListOperation } from '../indexes/index-rules.ts';
 import type { Write } from '../intents/intent-record.ts';
@@ -50,8 +57,8 @@ export interface Draft {
 }
 
 export type Work = Pick<ApplyContext, 'workBytes'>;
-type Context = Pick<ApplyContext, 'principal' | 'logMs' | 'header'>;
-type KeyCheck = Exclude<TransactionCheck, { type: 'lock' } | IndexCheck>;
+type Context = Pick<ApplyContext, 'principal' | 'logMs' | 'header' | 'lastLink'>;
+type KeyCheck = Exclude<TransactionCheck, { type: 'lock' } | IndexCheck | ChainCheck>;
 
 export function prepare(
   keys: Keyspace,
@@ -66,11 +73,14 @@ export function prepare(
   return typeof outcome === 'string' ? { type: 'failed', code: outcome } : outcome;
 }
 
-/** Whether step 1 or 2 would end the transaction now, so that its operations do not matter. */
+/**
+ * Whether step 1 or 2 would end the transaction now, so that its operations do not matter. A chain check depends on the
+ * request, and counts as passed.
+ */
 export function failsChecks(keys: Keyspace, leases: LeaseTable, { checks }: Steps, entry?: Work): boolean {
   if (checks.length === 0) return false;
   const transaction = new Transaction(keys, leases, 0, { principal: 0, logMs: 0, header: undefined });
-  const outcome = transaction.check(checks);
+  const outcome = transaction.check(checks.filter(({ type }) => type !== 'chain'));
   if (entry !== undefined) entry.workBytes += transaction.readBytes;
   return outcome !== undefined;
 }
@@ -121,8 +131,9 @@ class Transaction {
     const failed: FailedCheck[] = [];
     for (const [index, check] of checks.entries()) {
       if (check.type === 'lock') continue;
-      if (isIndexStep(check)) {
-        if (!passesIndexCheck(this.#keys, check)) failed.push({ index, version: 0, value: undefined });
+      if (isIndexStep(check) || check.type === 'chain') {
+        const passes = check.type === 'chain' ? this.#continuesChain(check) : passesIndexCheck(this.#keys, check);
+        if (!passes) failed.push({ index, version: 0, value: undefined });
         continue;
       }
       const found = this.#read(check.key);
@@ -155,6 +166,12 @@ class Transaction {
       restoredKeys: this.#restoredKeys,
       results,
     };
+  }
+
+  #continuesChain({ chain, position }: ChainCheck): boolean {
+    const last = this.#context.lastLink;
+    if (position === 0) return true;
+    return last?.chain === chain && last.position === position - 1 && last.revision === this.#version - 1;
   }
 
   #read(key: Uint8Array): KeyRecord | undefined {
