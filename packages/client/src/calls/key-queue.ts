@@ -30,6 +30,15 @@ export class KeyQueue<Position extends QueuePosition = QueuePosition> {
     return this.#queues.get(key)?.values().next().value;
   }
 
+  nextAt(key: string, position: Position): Position | undefined {
+    let previous: Position | undefined;
+    for (const each of this.#queues.get(key) ?? []) {
+      if (previous === position) return each;
+      previous = each;
+    }
+    return undefined;
+  }
+
   /** Calls `onBegin` once the earlier positions at its keys have left, possibly before it returns. */
   join(position: Position, onBegin: () => void): void {
     for (const key of position.keys) {

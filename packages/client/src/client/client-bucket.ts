@@ -42,7 +42,7 @@ import type {
   WriteOptions,
 } from '../calls/key-value.ts';
 import type { Attempt } from '../records/transactions/attempt.ts';
-import type { UpdateQueue } from '../records/transactions/update-queue.ts';
+import type { UpdateQueue, Work } from '../records/transactions/update-queue.ts';
 import { omittingIndexKeys } from '../calls/options/omit-index-keys.ts';
 import type { MirrorOptions, Watch } from '../coordination/watch/watch.ts';
 import { withGivenValues } from '../keys/writes/idempotency-key.ts';
@@ -207,7 +207,7 @@ class ClientBucket<Output, Input> implements IndexedBucket<Output, Input> {
     const { ttlMs } = this.#withDefaultTtl({ ttlMs: ownTtlMs, lease });
     const keeps = keepTtl ?? (ttlMs === undefined && lease === undefined);
     const guarded = 'guard' in options && { guard: options.guard };
-    const updated = await this.#updates.run(fullKey, options, (callOptions, supervise) =>
+    const work: Work<Output | undefined> = (callOptions, supervise) =>
       runTransaction(
         this.#scope,
         async (tx) => {
@@ -223,11 +223,11 @@ class ClientBucket<Output, Input> implements IndexedBucket<Output, Input> {
           const expiry = keeps && found !== undefined ? { keepTtl: true } : { ttlMs, lease };
           return (tx as Attempt<unknown>).putAsRead(this, key, next, expiry);
         },
-        { ...callOptions, attempts, ...guarded },
+        { attempts, ...callOptions, ...guarded },
         'library',
-      ),
-    );
-    return updated as Output;
+      );
+    // An attempt that runs ahead would not count against `attempts`.
+    return (await this.#updates.run(fullKey, options, work, attempts === undefined ? 'ahead' : 'in-turn')) as Output;
   }
 
   async delete(key: string, options: GuardOptions = {}): Promise<DeleteResult> {

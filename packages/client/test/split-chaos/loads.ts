@@ -29,7 +29,7 @@ async function fill({ client }: Program, keys: readonly string[]): Promise<void>
 
 /** Reads about `count` items with pauses, in which a split can commit and the client can learn of it. */
 async function collectSlowly<Item>(
-  { client }: Program,
+  { client }: Pick<Program, 'client'>,
   items: AsyncIterable<Item>,
   count: number,
   random: RandomStream,
@@ -132,4 +132,43 @@ const lookUps: Load = async (program, random) => {
   };
 };
 
-export const loads: readonly Load[] = [scans, counts, histories, deletes, backups, lookUps];
+/** Bursts of updates raise a counter, beside a rival whose values equal those that the updates are about to write. */
+const updates: Load = async ({ client }, random) => {
+  const indexes = {
+    name: { unique: true, key: () => 'hot' },
+    tens: { key: (n: number) => Math.floor(n / 10) },
+  } as const;
+  const indexed = client.bucket('indexed', { indexes });
+  const buckets = [client.bucket<number>('plain'), indexed];
+  for (const bucket of buckets) await bucket.put('n', 0);
+  const refusal = new Error('refused');
+  return async () => {
+    const bucket = random.pick(buckets);
+    const key = `${bucket.name}/n`;
+    const before = Number((await client.get(key))?.text);
+    const burst = Array.from({ length: random.int(2, 24) }, () => {
+      const isRefused = random.chance(0.1);
+      const change = (n: number | undefined): number => {
+        if (isRefused) throw refusal;
+        return (n as number) + 1;
+      };
+      return bucket.update('n', change).catch((error: unknown) => void expect(error).toBe(refusal));
+    });
+    const ofRival: number[] = [];
+    for (let left = random.int(0, 6); left > 0; left -= 1) {
+      const expected = before + random.int(0, 4);
+      await sleep(random.int(0, 2));
+      if ((await client.cas(key, { expected: `${expected}` }, `${expected + 1}`)).applied) ofRival.push(expected + 1);
+    }
+    const results = (await Promise.all(burst)).filter((n) => n !== undefined);
+    const written = Array.from([...results, ...ofRival], (_, place) => before + place + 1);
+    expect(results).toEqual(written.filter((n) => !ofRival.includes(n)));
+    const changes = await collectSlowly({ client }, client.history({ key, limit: written.length + 1 }), 1000, random);
+    expect(changes.map(({ text }) => Number(text)).toReversed()).toEqual([before, ...written]);
+    const tens = Math.floor((before + written.length) / 10);
+    if (bucket === indexed)
+      expect([await indexed.index('tens').count(), (await indexed.index('tens').getAll(tens)).length]).toEqual([1, 1]);
+  };
+};
+
+export const loads: readonly Load[] = [scans, counts, histories, deletes, backups, lookUps, updates];

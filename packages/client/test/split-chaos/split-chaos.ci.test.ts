@@ -21,7 +21,7 @@ const STEP_MS_MAX = 10_000;
 
 const seeds = parseRanges(process.env['SEEDS'] ?? '') ?? sampleOf(seedsUpTo(8), 8);
 
-it.each(seeds)('scans, counts, histories, deletes, backups and look-ups are exact, seed %i', async (seed) => {
+it.each(seeds)('scans, counts, histories, deletes, backups, look-ups and updates are exact, seed %i', async (seed) => {
   const shape = { nodes: 3, partitions: seed % 3 === 0 ? 2 : 1 };
   const run = new Run(
     { ...shape, name: 'splits', summary: '', seconds: 0, run: () => undefined },

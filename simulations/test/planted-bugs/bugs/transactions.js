@@ -10,7 +10,51 @@ const commands = { module: 'commands/transaction-commands' };
 const atLateMembers = { scenario: 'transactions-unheard', seconds: 4 };
 const inParts = { scenario: 'large-transactions' };
 
+const chainTest = (title) => ({
+  scenario: undefined,
+  test: { file: 'packages/server/test/core/state/coordination/chain-checks.test.ts', title },
+});
+
 export const transactionBugs = [
+  // Chained commits.
+  mutant(
+    'link-skips-its-predecessor',
+    'A link commits after any earlier link of its chain.',
+    'Transaction.#continuesChain',
+    'last.position === position - 1',
+    'true',
+    chainTest('rejects a link after a gap in its chain'),
+  ),
+  mutant(
+    'link-ignores-other-write',
+    'A link commits although another command has followed its predecessor.',
+    'Transaction.#continuesChain',
+    'last.revision === this.#version - 1',
+    'true',
+    chainTest('rejects a link after another write'),
+  ),
+  mutant(
+    'link-writes-locked-key',
+    'A link takes no locks for its writes, as if its chain check had failed.',
+    'failsChecks',
+    "type !== 'chain'",
+    'true',
+    chainTest('refuses a link that writes a locked key'),
+  ),
+  mutant(
+    'follower-reads-too-early',
+    'An update that runs ahead reads the TTL of its record before the earlier updates have committed.',
+    'UpdateChain.follow',
+    'if (known === undefined)',
+    'if (false)',
+    {
+      scenario: undefined,
+      test: {
+        file: 'packages/client/test/buckets/pipelined-updates.test.ts',
+        title: 'gives new entries the TTL that an uncommitted update has left',
+      },
+    },
+  ),
   // Large transactions.
   mutant(
     'parts-rejection-ignored',

@@ -307,7 +307,8 @@ export interface Bucket<Output = unknown, Input = Output> {
   /**
    * Replaces a value by a function of it, in a transaction; `change` runs again after a conflict. The key keeps its
    * TTL or lease, unless the options or the bucket set one; with `keepTtl`, that TTL applies only to a new key. A
-   * client runs its updates of one key in call order. Every field that `change` leaves alone keeps its stored form.
+   * client commits its updates of one key in call order; without `attempts`, `change` may receive the previous
+   * update's result before that is committed. Every field that `change` leaves alone keeps its stored form.
    *
    * @param change - Returns the new value, or {@link DELETE} to delete the key. For an absent key it receives
    *   `undefined`, and may return `undefined` to leave the key absent.

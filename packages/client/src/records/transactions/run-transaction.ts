@@ -28,6 +28,7 @@ import { escapingWrite, isInAttempt, runAsAttempt } from '../../calls/boundary/e
 import { commitWithEntries } from '../indexes/room-for-entries.ts';
 import { reserve } from './reserve.ts';
 import type { Transaction, TransactionOptions } from './transactions.ts';
+import type { Chained } from './update-chain.ts';
 import { withLocalErrors } from '../../calls/boundary/scoped-boundary.ts';
 import type { ClientScope } from '../../calls/client-scope.ts';
 
@@ -48,7 +49,11 @@ export const ON_PROGRESS = Symbol('onProgress');
 /** An internal option: sends the command of an attempt in place of `commit`. Returns false after a conflict. */
 export const SEND = Symbol('send');
 
+/** An internal option: the reads and commits of an update pass through its chain. */
+export const CHAINED = Symbol('chained');
+
 export interface RunOptions extends TransactionOptions {
+  readonly [CHAINED]?: Chained;
   readonly [ON_PROGRESS]?: (() => void) | undefined;
   readonly [SEND]?: (command: AtomicCommand, options: CallOptions) => Promise<boolean>;
 }
@@ -88,7 +93,7 @@ export async function runTransaction<Result>(
       (reply, served) => ({ key, found: storedResult(reply, served), group: served.group, served }),
     );
   const read = async (reader: KeyReader, key: Uint8Array): Promise<KeyRead> => {
-    if (reader === host) return get(key);
+    if (reader === host) return options[CHAINED]?.read?.(key, get) ?? get(key);
     return (await runReads(context, reader.read([key]), callOptions()))[0] as KeyRead;
   };
   const sleep = (delayMs: number) =>
@@ -133,8 +138,9 @@ export async function runTransaction<Result>(
         if (isNested && attempt.writes.length > 0) throw escapingWrite();
         if (mustYield(attempt)) return false;
         if (options[SEND] !== undefined) return options[SEND](command, callOptions());
-        const send = attempt.hasEntries ? commitWithEntries : commit;
-        return send(context, command, callOptions(), ({ type }) => type === 'committed');
+        const send = async (sent: AtomicCommand) =>
+          (attempt.hasEntries ? commitWithEntries : commit)(context, sent, callOptions(), (verdict) => verdict);
+        return options[CHAINED]?.commit(command, attempt.reads, send) ?? (await send(command)).type === 'committed';
       }),
     pause: (delayMs) =>
       awaiting(async () => {
