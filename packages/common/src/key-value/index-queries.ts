@@ -99,7 +99,10 @@ export interface IndexEntry {
   readonly holder: Uint8Array;
   /** The record, if this group has it. A page of a range may also leave out large records. */
   readonly record: Versioned | undefined;
-  /** True only if this group has the record, which lists the entry and has no mark of its own. */
+  /**
+   * True only if this group has the record, which lists the entry and has no mark of its own. With the detail `records`
+   * it is a hint: in an index without marks and orphans, it is also true for an entry that a full list has left out.
+   */
   readonly isListed: boolean;
 }
 

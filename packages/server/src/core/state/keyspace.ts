@@ -144,15 +144,16 @@ export class Keyspace {
   }
 
   /** Reads what a change of the key reads, unless it is a plain put. */
-  probe(key: Uint8Array, readsRecord: boolean, probe: ReadProbe): void {
+  probe(key: Uint8Array, readsRecord: boolean, probe: ReadProbe, onlyMarker?: Uint8Array): void {
     if (readsRecord || this.#history.willKeepPrevious(key, false)) probe.read(() => this.get(key));
     if (this.timers.size > 0) probe.read(() => this.timers.deadlineOf(bytesToMapKey(key)));
-    this.probeIndexes(key, probe);
+    this.probeIndexes(key, probe, onlyMarker);
   }
 
-  /** Reads what the rules of indexes read for a change of the key. */
-  probeIndexes(key: Uint8Array, probe: ReadProbe): void {
-    if (this.indexes.mayConcern(key)) this.#indexRules.probe(key, probe, (entry) => this.probe(entry, true, probe));
+  /** Reads what the rules of indexes read for a change of the key, or for an operation on one index. */
+  probeIndexes(key: Uint8Array, probe: ReadProbe, onlyMarker?: Uint8Array): void {
+    if (!this.indexes.mayConcern(key)) return;
+    this.#indexRules.probe(key, probe, (entry) => this.probe(entry, true, probe), onlyMarker);
   }
 
   /** Reads what those rules read for the value or the covers of a put, or for an operation on an index. */

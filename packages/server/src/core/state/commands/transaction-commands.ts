@@ -50,7 +50,9 @@ const onSteps: Footprint<Steps> = {
       else if (!mayExist) probe.read(() => keys.get(key));
     }
     for (const operation of sampleOf(operations, probe)) {
-      keys.probe(operation.key, mayExist || !isBlind(operation), probe);
+      // An expiry changes the record in all of its indexes.
+      const onlyMarker = 'marker' in operation && !mayExist ? operation.marker : undefined;
+      keys.probe(operation.key, mayExist || !isBlind(operation), probe, onlyMarker);
       if (operation.type === 'put' || 'marker' in operation) keys.probeNamed(operation, probe);
     }
   },
@@ -74,7 +76,7 @@ const onIntents: Footprint<FinishCommand> = {
       }
     for (const revision of commit)
       for (const operation of intents.get(revision)?.listOperations ?? []) {
-        keys.probeIndexes(operation.key, probe);
+        keys.probeIndexes(operation.key, probe, operation.marker);
         keys.probeNamed(operation, probe);
       }
     for (const revision of [...commit, ...abort])

@@ -16,7 +16,7 @@ import { bucketPrefixOf, indexEntryBytes, isEntryOf, pageOf } from '@kvorum/comm
 import { overlap } from '../../storage/cold-read.ts';
 import { compareKey } from '../../storage/key-order.ts';
 import type { KeyTable, OverdueKeys } from '../key-value/key-table.ts';
-import { recordNamedBy } from './index-records.ts';
+import { positionOf, recordNamedBy } from './index-records.ts';
 import type { IndexReader } from './index-table.ts';
 import type { Registration } from './registration-table.ts';
 
@@ -75,6 +75,9 @@ function entriesAnswer(
   const prefix = (index?.prefix ?? bucketPrefixOf(marker)) as Uint8Array;
   const records = overdue === undefined ? keys.forQueries : keys.without(overdue);
   const readsLists = (detail === 'listed' || (detail === 'records' && type === 'index-entries')) && !hasStaleLists;
+  // Only a count relies on the lists. With its record, an entry is unlisted mainly while a mark or an orphan says so.
+  const isTidy = index?.isVerified === true && index.marks + index.orphans === 0 && !isRestoring;
+  const presumesListed = readsLists && detail === 'records' && isTidy;
   const entries: IndexEntry[] = [];
   let bytes = 0;
   let bytesRead = 0;
@@ -85,10 +88,12 @@ function entriesAnswer(
     // Only a stored record has a list, so its value matters only if it may be overdue.
     const readsRecord = detail === 'records' || overdue !== undefined;
     const stored = recordKey && readsRecord ? records.get(recordKey) : undefined;
-    const mayBeListed = readsLists && index && recordKey && (stored !== undefined || !readsRecord);
-    const listed = mayBeListed && !indexes.isMarked(index, recordKey) ? indexes.listOf(index, recordKey) : [];
+    const readsList = readsLists && !presumesListed && index && recordKey && (stored !== undefined || !readsRecord);
+    const listed = readsList && !indexes.isMarked(index, recordKey) ? indexes.listedPositions(index, recordKey) : [];
+    const position = readsList ? positionOf(index, key) : key;
+    const isListed = presumesListed ? stored !== undefined : listed.some((each) => equalBytes(each, position));
     const record = detail === 'records' && stored ? { version: stored.version, value: stored.value } : undefined;
-    const entry = { key, version, holder, record, isListed: listed.some((each) => equalBytes(each, key)) };
+    const entry = { key, version, holder, record, isListed };
     entries.push(entry);
     bytes += indexEntryBytes(entry);
     bytesRead += listed.reduce((sum, { length }) => sum + length, stored?.value.length ?? 0);

@@ -89,6 +89,12 @@ export class IndexRecords implements Table {
     return found === undefined ? [] : decodeList(found.value).map((position) => joined(index.marker, position));
   }
 
+  /** Like `listOf` for a query, which may use the cache. The entries' positions are views, and must not be kept. */
+  listedPositions(index: RegisteredIndex, record: Uint8Array): Uint8Array[] {
+    const found = this.#table.forQueries.get(nameOf(index, LIST, record));
+    return found === undefined ? [] : decodeList(found.value);
+  }
+
   setList(index: RegisteredIndex, record: Uint8Array, entries: readonly Uint8Array[]): void {
     const name = nameOf(index, LIST, record);
     if (entries.length === 0) return this.#table.remove(name);
@@ -240,7 +246,7 @@ export function backlogOf(
   return { marks: countOf(MARK), orphans: countOf(ORPHAN) };
 }
 
-function positionOf({ marker }: RegisteredIndex, entry: Uint8Array): Uint8Array {
+export function positionOf({ marker }: RegisteredIndex, entry: Uint8Array): Uint8Array {
   return entry.subarray(marker.length);
 }
 
@@ -253,7 +259,15 @@ function headOf({ id }: RegisteredIndex, letter: number): Uint8Array {
 }
 
 function nameOf(index: RegisteredIndex, letter: number, routingKey: Uint8Array, rest: Uint8Array = NO_KEY): Uint8Array {
-  return joined(headOf(index, letter), Uint8Array.of(routingKey.length >> 8, routingKey.length), routingKey, rest);
+  const name = new Uint8Array(HEAD_BYTES + LENGTH_BYTES + routingKey.length + rest.length);
+  const id = numberToName(index.id);
+  for (let at = 0; at < NUMBER_NAME_LENGTH; at += 1) name[at] = id.charCodeAt(at);
+  name[HEAD_BYTES - 1] = letter;
+  name[HEAD_BYTES] = routingKey.length >> 8;
+  name[HEAD_BYTES + 1] = routingKey.length;
+  name.set(routingKey, HEAD_BYTES + LENGTH_BYTES);
+  name.set(rest, name.length - rest.length);
+  return name;
 }
 
 /** Returns the routing key at this offset of a name, and the rest of the name. */

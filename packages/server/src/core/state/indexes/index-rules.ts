@@ -96,8 +96,9 @@ export class IndexRules {
   }
 
   /** Reads what the rules read for a change of the key, and calls back with each entry that may be released. */
-  probe(key: Uint8Array, probe: ReadProbe, onListed: (entry: Uint8Array) => void): void {
+  probe(key: Uint8Array, probe: ReadProbe, onListed: (entry: Uint8Array) => void, onlyMarker?: Uint8Array): void {
     for (const { type, index } of this.#indexes.rolesOf(key)) {
+      if (onlyMarker !== undefined && !equalBytes(index.marker, onlyMarker)) continue;
       if (type === 'record') {
         probe.read(() => this.#indexes.isMarked(index, key));
         if (probe.listedEntries >= RELEASED_PER_LOG_ENTRY_MAX) continue;

@@ -20,7 +20,7 @@ import type { NewRegistration, RegisteredIndex, Registration, Role } from './reg
 import { RegistrationTable } from './registration-table.ts';
 
 /** What queries read, from the table or from a pin of it. */
-export interface IndexReader extends Pick<IndexRecords, 'listOf' | 'isMarked' | 'marksAfter'> {
+export interface IndexReader extends Pick<IndexRecords, 'listedPositions' | 'isMarked' | 'marksAfter'> {
   readonly registrations: readonly Registration[];
   registrationOf(marker: Uint8Array): Registration | undefined;
 }
@@ -149,6 +149,10 @@ export class IndexTable implements Table, IndexReader {
     return this.#records.listOf(index, record);
   }
 
+  listedPositions(index: RegisteredIndex, record: Uint8Array): Uint8Array[] {
+    return this.#records.listedPositions(index, record);
+  }
+
   /** Sets the record's entry list, and returns the entries that have left it. */
   replaceList(index: RegisteredIndex, record: Uint8Array, entries: readonly Uint8Array[]): Uint8Array[] {
     const before = this.listOf(index, record);
@@ -223,7 +227,7 @@ export class IndexTable implements Table, IndexReader {
       registrations,
       unflushedBytes: records.unflushedBytes,
       registrationOf: (marker) => registrations.find((each) => equalBytes(each.marker, marker)),
-      listOf: (index, record) => records.listOf(index, record),
+      listedPositions: (index, record) => records.listedPositions(index, record),
       isMarked: (index, record) => records.isMarked(index, record),
       marksAfter: (index, after) => records.marksAfter(index, after),
     };

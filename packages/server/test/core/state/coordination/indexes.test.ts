@@ -1,7 +1,7 @@
 /** The rules of docs/internals/indexes.md, one situation at a time. */
 import type { Command } from '@kvorum/common';
 import { encodeRestoreMarker, NO_KEY } from '@kvorum/common';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   atomic,
   deleteRange,
@@ -387,6 +387,20 @@ describe('the queries', () => {
       ['remote', undefined, false],
     ]);
     expect([marks.length, entriesOf(rig, { marksAfter: 1 }).marks]).toEqual([1, []]);
+  });
+
+  it.each(['records', 'listed'])('read one key per entry, and only once, for the detail %s', (detail) => {
+    const rig = withAnn();
+    const get = vi.spyOn(rig.storage, 'get');
+    const isListed = () => entriesOf(rig, { detail }).entries.map((entry) => entry.isListed);
+    expect([isListed(), isListed(), get.mock.calls.length]).toEqual([[true], [true], 1]);
+  });
+
+  it('count no entry that has left a cached list', () => {
+    const rig = withAnn();
+    entriesOf(rig, { detail: 'listed' });
+    rig.runAll([putUser('ann', ['b']), atomic([putEntry(A, 'ann')])]);
+    expect(entriesOf(rig.flush(), { detail: 'listed' }).entries.map(({ isListed }) => isListed)).toEqual([false, true]);
   });
 
   it.each([false, true])('end a page that records fill (reverse: %s)', (reverse) => {
