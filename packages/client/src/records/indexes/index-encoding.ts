@@ -36,9 +36,9 @@ export const HEAD_LENGTH = 512;
 /** The length of the longest result of `shortened`. */
 export const SHORTENED_LENGTH_MAX = HEAD_LENGTH + 64;
 
-const SIGN_BIT = 1n << 63n;
 const NUMBER_DIGITS = 16;
 const BIGINT_LENGTH_DIGITS = 8;
+const numberBytes = Buffer.alloc(NUMBER_DIGITS / 2);
 const TYPES: Readonly<Record<string, string>> = {
   b: 'boolean',
   d: 'date',
@@ -56,13 +56,25 @@ export function encodeValue(value: unknown): string {
 /** The common start of the encodings of all strings, or all tuples, that begin with `prefix`. */
 export function encodePrefix(prefix: unknown): string {
   if (typeof prefix === 'string') return encodeScalar(prefix).slice(0, -TEXT_END.length);
-  if (Array.isArray(prefix)) return TUPLE_START + Array.from(prefix, encodeScalar).join('');
-  throw new TypeError(`a prefix is a string or the first parts of a tuple; got ${describe(prefix)}`);
+  if (!Array.isArray(prefix))
+    throw new TypeError(`a prefix is a string or the first parts of a tuple; got ${describe(prefix)}`);
+  let encoded = TUPLE_START;
+  for (const part of prefix) encoded += encodeScalar(part);
+  return encoded;
 }
 
 /** Keeps the order of code points. A lone surrogate counts as a code point. */
 export function encodeText(text: string): string {
-  return text.replaceAll(/[^0-z]/gu, escapeCharacter) + TEXT_END;
+  let encoded = '';
+  let plainStart = 0;
+  for (let at = 0; at < text.length; at += 1) {
+    const codePoint = text.codePointAt(at) as number;
+    if (codePoint >= 0x30 && codePoint <= 0x7a) continue;
+    encoded += text.slice(plainStart, at) + escaped(codePoint);
+    if (codePoint > 0xffff) at += 1;
+    plainStart = at + 1;
+  }
+  return encoded + text.slice(plainStart) + TEXT_END;
 }
 
 /** Bounds the length of an encoding. The results stay distinct, but only their heads stay in order. */
@@ -127,17 +139,15 @@ function encodeScalar(value: unknown): string {
   );
 }
 
-function escapeCharacter(character: string): string {
-  const codePoint = character.codePointAt(0) as number;
+function escaped(codePoint: number): string {
   if (codePoint < 0x30) return `.${hex(codePoint, 2)}`;
   return codePoint <= 0xffff ? `|${hex(codePoint, 4)}` : `~${hex(codePoint, 6)}`;
 }
 
 /** The bits of a double sort as its magnitude does, so those of a negative number are inverted. -0 counts as 0. */
 function encodeNumber(value: number): string {
-  const view = new DataView(new ArrayBuffer(8));
-  view.setFloat64(0, Math.abs(value));
-  const digits = hex(view.getBigUint64(0) | SIGN_BIT, NUMBER_DIGITS);
+  numberBytes.writeDoubleBE(-Math.abs(value));
+  const digits = numberBytes.toString('hex');
   return value < 0 ? inverted(digits) : digits;
 }
 
@@ -147,7 +157,7 @@ function encodeBigint(value: bigint): string {
   return value < 0n ? `0${inverted(digits)}` : `1${digits}`;
 }
 
-function hex(value: number | bigint, digits: number): string {
+function hex(value: number, digits: number): string {
   return value.toString(16).padStart(digits, '0');
 }
 

@@ -105,6 +105,8 @@ export class RepairPlanner {
   async #stateOf(entryKey: string, mayGuess: boolean): Promise<'own' | 'free' | { rival: string }> {
     const { index, key } = this.#repair;
     const seemsAbsent = mayGuess ? this.#hints.seemsAbsent?.(entryKey, key) : undefined;
+    // No other record can hold such an entry rightly. A wrong guess only writes it again, which a first build may do.
+    if (seemsAbsent === true && !index.isUnique && !this.#hints.areListsComplete) return 'free';
     const guessed = seemsAbsent === true ? undefined : this.#holder;
     const holder = seemsAbsent === undefined ? (await readStored(this.#source, entryKey))?.value : guessed;
     if (holder === undefined) {
