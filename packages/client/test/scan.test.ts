@@ -1,5 +1,5 @@
 /** Pages of several groups, merged into one order. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Page, ScanQuery } from '@kvorum/common';
 import { decodeUtf8, encodeUtf8, keysWith } from '@kvorum/common';
 import type { AskForPage } from '../src/keys/reads/scan.ts';
@@ -52,6 +52,18 @@ describe('a scan of several groups', () => {
   it('has all keys in order, in either direction', async () => {
     expect(await keysOf(groups())).toBe('abcdefghijk');
     expect(await keysOf(groups(), { reverse: true })).toBe('kjihgfedcba');
+  });
+
+  it('reads one page ahead where that is allowed, and repeats such a read if it has failed', async () => {
+    const one = groups();
+    const ask = vi.fn(one.ask).mockImplementationOnce(one.ask).mockRejectedValueOnce(new Error('timeout'));
+    const readAhead = { clock: { defer: setImmediate }, isAllowed: () => true };
+    const scan = scanGroups(partitions.slice(0, 1), ask, { ...all, readAhead }, 'keys');
+    await scan.next();
+    expect(ask).toHaveBeenCalledTimes(2);
+    const rest: string[] = [];
+    for await (const { key } of scan) rest.push(decodeUtf8(key));
+    expect(rest.join('')).toBe('defk');
   });
 
   it('ends at its limit, and asks for no more than that', async () => {

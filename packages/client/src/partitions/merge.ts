@@ -32,7 +32,8 @@ export function partitionSource<Position, Item>(
 type Rank = string | number;
 
 interface Cursor<Item> extends SourcePage<Item> {
-  readonly ranks: readonly Rank[];
+  /** The rank of the item at `place`, once a comparison has needed it. */
+  rank: Rank | undefined;
   place: number;
 }
 
@@ -45,7 +46,7 @@ export class Merge<Item> {
   constructor(sources: readonly Source<Item>[], rankOf: (item: Item) => Rank, isDescending = false) {
     this.#rankOf = rankOf;
     this.#isDescending = isDescending;
-    this.#cursors = sources.map((rest) => ({ items: [], rest, ranks: [], place: 0 }));
+    this.#cursors = sources.map((rest) => ({ items: [], rest, rank: undefined, place: 0 }));
   }
 
   /** The next item of each source that has any left. It is valid after a `fill`. */
@@ -86,7 +87,7 @@ export class Merge<Item> {
   async #refill(cursor: Cursor<Item>): Promise<Cursor<Item>[]> {
     if (!isSpent(cursor)) return [cursor];
     const pages = (await cursor.rest?.()) ?? [];
-    return pages.map(({ items, rest }) => ({ items, rest, ranks: items.map(this.#rankOf), place: 0 }));
+    return pages.map(({ items, rest }) => ({ items, rest, rank: undefined, place: 0 }));
   }
 
   #first(): Cursor<Item> {
@@ -96,9 +97,10 @@ export class Merge<Item> {
   }
 
   #isBefore(one: Cursor<Item>, other: Cursor<Item>): boolean {
-    const a = one.ranks[one.place] as Rank;
-    const b = other.ranks[other.place] as Rank;
-    return this.#isDescending ? a > b : a < b;
+    if (one === other) return false;
+    one.rank ??= this.#rankOf(headOf(one));
+    other.rank ??= this.#rankOf(headOf(other));
+    return this.#isDescending ? one.rank > other.rank : one.rank < other.rank;
   }
 }
 
@@ -109,6 +111,7 @@ function headOf<Item>({ items, place }: Cursor<Item>): Item {
 function advance<Item>(cursor: Cursor<Item>): Item {
   const head = headOf(cursor);
   cursor.place += 1;
+  cursor.rank = undefined;
   return head;
 }
 

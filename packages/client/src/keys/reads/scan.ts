@@ -1,7 +1,7 @@
 /**
  * Scans and counts a range. Keys are placed by their hash, so every partition has some keys of every range. Stateless.
  */
-import type { KeyRange, Page, PageEntry, ScanDetail, ScanQuery } from '@kvorum/common';
+import type { Clock, KeyRange, Page, PageEntry, ScanDetail, ScanQuery } from '@kvorum/common';
 import { bytesToMapKey, PAGE_KEYS_MAX } from '@kvorum/common';
 import type { Followed } from '@kvorum/common/internal';
 import { pagesIn, runFor } from '@kvorum/common/internal';
@@ -19,6 +19,8 @@ export interface RangeScan {
   readonly limit: number;
   /** How many keys the consumer is likely to take, if it may take more. It sizes the first pages and batches. */
   readonly likelyKeys?: number | undefined;
+  /** While it is allowed, a partition's next page of likely keys is read before the consumer needs it. */
+  readonly readAhead?: { readonly clock: Clock; isAllowed(): boolean } | undefined;
   /** Selects the keys that are neither returned nor counted. */
   readonly omits?: ((key: Uint8Array) => boolean) | undefined;
 }
@@ -66,7 +68,7 @@ export async function* scanBatches<Entry extends Keyed>(
   detail: ScanDetail,
 ): AsyncGenerator<Scanned<Entry>[], void, undefined> {
   const { limit, likelyKeys = limit } = wanted;
-  const read = runReader(ask, wanted, detail);
+  const read = readingAhead(runReader(ask, wanted, detail), wanted);
   const sources = partitions.map((partition) => partitionSource(partition, read));
   // Map keys compare in byte order.
   const merge = new Merge(sources, ({ key }) => bytesToMapKey(key), wanted.reverse);
@@ -113,6 +115,30 @@ export async function countGroups(
 export async function* countWithTtls(partition: Partition, ask: AskForPage, range: KeyRange): AsyncIterable<Page> {
   const read = runReader(ask, { range, reverse: false, limit: Infinity }, 'ttl-count');
   for await (const { pages } of walkPages([partition], read)) yield* pages;
+}
+
+/** Lets the server prepare a page while the client works on the one before. */
+function readingAhead<Entry extends Keyed>(
+  read: ReadPage<Position, Run<Entry>>,
+  { limit, likelyKeys = limit, readAhead }: RangeScan,
+): ReadPage<Position, Run<Entry>> {
+  const started = new Map<Partition, ReturnType<typeof read>>();
+  let keys = 0;
+  return async (partition, from) => {
+    const reading = started.get(partition) ?? read(partition, from);
+    started.delete(partition);
+    const run = await reading;
+    keys += run.count;
+    if (run.next !== undefined && keys < likelyKeys && readAhead?.isAllowed() === true) {
+      const next = read(partition, run.next);
+      started.set(partition, next);
+      // A read that fails before it is needed is repeated then.
+      next.catch(() => started.delete(partition));
+      // Requests leave at the end of the turn, which the work on this page would delay.
+      await new Promise<void>((resolve) => readAhead.clock.defer(resolve));
+    }
+    return run;
+  };
 }
 
 function runReader<Entry extends Keyed>(

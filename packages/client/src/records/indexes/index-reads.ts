@@ -71,7 +71,9 @@ function recordsIn<Output>(
   options: IndexScanOptions & FilterOptions<Output>,
 ): AsyncGenerator<IndexResult<Output>, void, undefined> {
   const read = (likelyRecords: number) => readMatches(context, index, options, likelyRecords);
-  return selectRecords(index.format, read, options, (record, { cursor }) => ({ ...record, cursor }));
+  return selectRecords(index.format, read, options, ({ key, value, version, served }, { cursor }) => {
+    return { key, value, version, served, cursor };
+  });
 }
 
 /** Implements `ReadRecords`. */

@@ -123,12 +123,17 @@ async function* leadsIn(
     to: index.marker + (to.length > HEAD_LENGTH ? to.slice(0, HEAD_LENGTH) + HIGHEST : to),
   });
   const ask: AskForPage<IndexEntry> = ({ group }, query) => lookUp.page(group, query, isCount ? 'listed' : 'records');
+  // A read that is in flight while the look-up catches up could miss marks.
+  let hasCaughtUp = false;
+  const readAhead = { clock: lookUp.source.context.clock, isAllowed: () => hasCaughtUp };
   // The scan may meet the entry of its cursor, and a batch ends only when the lead after it is known.
-  const start = () =>
-    scanBatches(partitions, ask, { range, reverse, limit: Infinity, likelyKeys: likelyMatches + 2 }, 'values');
+  const wanted = { range, reverse, limit: Infinity, likelyKeys: likelyMatches + 2, readAhead };
+  const start = () => scanBatches(partitions, ask, wanted, 'values');
   let entries = start();
   let next = await entries.next();
-  if (!(await lookUp.catchUp())) {
+  const isFirstValid = await lookUp.catchUp();
+  hasCaughtUp = true;
+  if (!isFirstValid) {
     entries = start();
     next = await entries.next();
   }
@@ -192,7 +197,12 @@ async function matchesOf<Output>(
 ): Promise<Match<Output>[]> {
   const byRank = new Map<string, Ranked<Output>>();
   for (let start = 0; start < leads.length; start += READS_AT_ONCE) {
-    const confirming = leads.slice(start, start + READS_AT_ONCE).map((lead) => confirm(lookUp, lead, scan, span));
+    const confirming: Promise<Ranked<Output> | undefined>[] = [];
+    for (const lead of leads.slice(start, start + READS_AT_ONCE)) {
+      const listed = scan.isCount === true ? asListed(lookUp.index, lead) : undefined;
+      if (listed === undefined) confirming.push(confirm(lookUp, lead, scan, span));
+      else byRank.set(listed.rank, listed);
+    }
     for (const ranked of await Promise.all(confirming)) {
       if (ranked === undefined) continue;
       // An overwritten entry may name an invalid record, which must not displace the record that has the position.
@@ -200,13 +210,24 @@ async function matchesOf<Output>(
     }
   }
   const sorted = [...byRank.values()].sort((a, b) => compare(a.rank, b.rank, scan.reverse === true));
-  return sorted.flatMap(({ key, position, rank, record }, at) => {
-    const rival = [sorted[at - 1], sorted[at + 1]].find((other) => other?.position === position);
+  const matches: Match<Output>[] = [];
+  for (const [at, { key, position, rank, record }] of sorted.entries()) {
+    const rival = lookUp.index.isUnique
+      ? [sorted[at - 1], sorted[at + 1]].find((other) => other?.position === position)
+      : undefined;
     if (rival !== undefined) warnOfDuplicate(lookUp.source.context, lookUp.index, key, rival.key);
     // The entry of an invalid record does not tell the rest of a long position.
     const isInSpan = includes(span, rank) || (record instanceof InvalidValueError && position.length > HEAD_LENGTH);
-    return isInSpan ? [{ key, cursor: rival === undefined ? position : rank, record }] : [];
-  });
+    if (isInSpan) matches.push({ key, cursor: rival === undefined ? position : rank, record });
+  }
+  return matches;
+}
+
+/** Returns undefined unless the record lists the entry, and the entry's key has the whole position. */
+function asListed(index: StoredIndex, { key, entryKey, entry }: Lead): Ranked<never> | undefined {
+  const position = entryKey.slice(index.marker.length);
+  if (entry?.isListed !== true || position.length > HEAD_LENGTH) return undefined;
+  return { key, position, rank: rankOf(index, position, key), record: undefined };
 }
 
 /** Returns undefined if the lead is stale, or if a call before the cursor has returned its record. */
@@ -224,19 +245,17 @@ async function confirm<Output>(
     rank: rankOf(index, position, key),
     record,
   });
-  const ofEntry = entryKey.slice(index.marker.length);
-  if (scan.isCount === true && lead.entry?.isListed === true && ofEntry.length <= HEAD_LENGTH)
-    return at(ofEntry, undefined);
   const stored = await lookUp.recordOf(lead);
   const located = await lookUp.locate(lead, stored);
-  if (located instanceof InvalidValueError) return at(ofEntry, located);
+  if (located instanceof InvalidValueError) return at(entryKey.slice(index.marker.length), located);
   if (located === undefined || stored === undefined) return undefined;
   const isBeforeCursor = (position: string): boolean => {
     const rank = rankOf(index, position, key);
     return includes(scan.span, rank) && !includes(span, rank);
   };
   if (index.isMultiValued && [...located.positions.values()].some(isBeforeCursor)) return undefined;
-  return at(located.positions.get(entryKey) as string, { ...located.record, served: stored.served });
+  const { value, version } = located.record;
+  return at(located.positions.get(entryKey) as string, { key, value, version, served: stored.served });
 }
 
 /** The part of an entry's key that is in the order of the positions. */
