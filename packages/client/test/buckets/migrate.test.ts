@@ -199,6 +199,15 @@ describe('with indexes', () => {
     expect(await keysOf(users.index('team').getAll('red'))).toEqual(['a', 'b']);
   });
 
+  it('builds a unique index first, so that no batch scans the bucket', async () => {
+    await filled(client.bucket('unbuilt'), records);
+    const users = client.bucket('unbuilt', { indexes: { email: indexes.email } });
+    const states: unknown[] = [];
+    const onProgress = async () => states.push((await registrationOf(client, users)).states);
+    await users.migrate({ keep: (user: User) => user }, { onProgress });
+    expect(states).toEqual([['verified']]);
+  });
+
   it('stops at a record that would be a duplicate', async () => {
     const users = client.bucket('duplicates', { indexes });
     await filled(users as Bucket, { ...records, c: { email: 'B', team: 'red' } });

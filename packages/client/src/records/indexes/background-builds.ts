@@ -10,6 +10,7 @@ import { backoffMs } from '../../core/steps/retry.ts';
 import { onAbort } from '../../calls/boundary/bridge.ts';
 import { outsideAttempts } from '../../calls/boundary/enclosing-attempts.ts';
 import type { ClientContext } from '../../calls/context.ts';
+import type { CallOptions } from '../../calls/key-value.ts';
 import { readStored } from './commit-plans.ts';
 import { IndexBuild } from './index-build.ts';
 import { KeySource } from './key-source.ts';
@@ -35,6 +36,11 @@ export function buildInBackground(context: ClientContext, index: StoredIndex): v
     buildsByClient.set(context, builds);
   }
   builds.request(index);
+}
+
+/** Makes one attempt to build an index that is not ready, as a part of the caller's call. It never rejects. */
+export async function buildNow(context: ClientContext, index: StoredIndex, options: CallOptions): Promise<void> {
+  await KeySource.use(context, options, (source) => attemptBuild(source, index)).catch(outcomeOfError);
 }
 
 /** Whether the build of the index has to wait because the cluster's table of registrations is full. */

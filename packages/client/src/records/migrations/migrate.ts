@@ -9,6 +9,7 @@ import { keepingErrors } from '../../calls/boundary/call-error.ts';
 import { layoutWithLog } from '../../calls/current-layout.ts';
 import { badArgument } from '../../calls/options/arguments.ts';
 import { waitFor } from '../../coordination/watch/wait-for.ts';
+import { buildNow } from '../indexes/background-builds.ts';
 import { KeySource } from '../indexes/key-source.ts';
 import { END, Ledger, ledgerKeyOf } from './migration-ledger.ts';
 import type { Effects, Migration } from './migration-pass.ts';
@@ -40,11 +41,17 @@ export async function migrateBucket(
 async function* commitsOf(migration: Migration): AsyncGenerator<Effects, void, undefined> {
   const names = migration.steps.map(({ name }) => name);
   let ledger = await readLedger(migration);
+  if (ledger.leastOf(names) !== END) await buildUniqueIndexes(migration);
   for (let lastKey = ledger.leastOf(names); lastKey !== END; lastKey = ledger.leastOf(names)) {
     if ((yield* new MigrationPass(migration, ledger).run(lastKey)) === 'passed') return;
     ledger = await readLedger(migration);
     while (ledger.leastOf(names) !== END && (await movesSoon(migration, ledger))) ledger = await readLedger(migration);
   }
+}
+
+/** While a unique index is not ready, each batch that adds values to it would scan the whole bucket. */
+async function buildUniqueIndexes({ scope, indexes, options }: Migration): Promise<void> {
+  for (const index of indexes?.all ?? []) if (index.isUnique) await buildNow(scope.context, index, options);
 }
 
 async function readLedger({ scope, format, options }: Migration): Promise<Ledger> {
