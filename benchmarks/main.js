@@ -16,6 +16,7 @@ const benchmarks = {
   coordination: 'watches, locks, transactions, TTLs and leases, beside etcd',
   history: 'catching up from a full history, reading one key in it, and its disk space',
   indexes: 'look-ups in an index at two sizes, and writes with indexes, beside PostgreSQL',
+  records: 'loading, counting, scanning, indexing and migrating many records, beside PostgreSQL',
   http: "puts and gets over HTTP with wrk, beside etcd's gateway",
   redis: 'SET and GET on the Redis port, beside the native client and Redis',
   queues: 'BullMQ and lone Redis commands, beside Redis and PostgreSQL',
