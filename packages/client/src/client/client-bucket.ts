@@ -84,6 +84,7 @@ import { BucketIndexes, indexesOf, indexNamed, registerIndexes } from '../record
 import { indexReads } from '../records/indexes/index-reads.ts';
 import type { IndexedBucket, ReindexOptions, ReindexResult, UniqueBucketIndex } from '../records/indexes/indexes.ts';
 import { KeySource } from '../records/indexes/key-source.ts';
+import { placeForWrite } from '../records/indexes/placed-index.ts';
 import { reindex } from '../records/indexes/reindex.ts';
 import { deleteUnlistedEntries } from '../records/indexes/stale-entries.ts';
 import { runAsAttempt } from '../calls/boundary/enclosing-attempts.ts';
@@ -312,8 +313,10 @@ class ClientBucket<Output, Input> implements IndexedBucket<Output, Input> {
     if (indexes === undefined) return result;
     const progress = 'the records were deleted, and a repeat or reindex() deletes their index entries';
     const { signal, timeoutMs, onServed } = options;
-    const deleteEntries = (source: KeySource) =>
-      Promise.all(indexes.all.map((index) => deleteUnlistedEntries(source, index)));
+    const deleteEntries = async (source: KeySource) => {
+      const { all } = await placeForWrite(source.context, indexes, source.options);
+      await Promise.all(all.map((index) => deleteUnlistedEntries(source, index)));
+    };
     await afterWrite(progress, () =>
       KeySource.use(this.#scope.context, { signal, timeoutMs, onServed }, deleteEntries),
     );

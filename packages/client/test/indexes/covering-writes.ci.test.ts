@@ -19,7 +19,7 @@ async function marksOf(bucket: string): Promise<{ ever: number; records: string[
   const context = client.context();
   const keys = await collect(client.keys({ prefix: `${bucket}#index#` }));
   const marks = { ever: 0, records: [] as string[] };
-  for (const { key } of keys.filter(({ keyText }) => /#index#[nu][^,]*,$/.test(keyText)))
+  for (const { key } of keys.filter(({ keyText }) => /#index#[nu][^#,]*,$/.test(keyText)))
     for (const { address } of Partition.all(await client.ready())) {
       const { reply } = await context.submit({ type: 'index-marks', key, after: 0 }, {}, undefined, address);
       marks.ever += reply.state.newestMark;
@@ -247,12 +247,12 @@ describe('a bucket in several partitions', () => {
 describe('a put in a bucket within one partition', () => {
   const newBucket = () => client.bucket(`{b${(count += 1)}}`, { indexes });
 
-  it('is one request, also in a new client, and replaces the old entries', async () => {
+  it('is one request, once a new client has read the copy lists, and replaces the old entries', async () => {
     const { name } = newBucket();
     await client.bucket(name, { indexes }).put('ada', user('a'));
     await using fresh = await cluster.connect();
     const users = fresh.bucket(name, { indexes });
-    expect(await requestsOf(fresh, () => users.put('ada', user('b')))).toEqual(['atomic']);
+    expect(await requestsOf(fresh, () => users.put('ada', user('b')))).toEqual(['get', 'get', 'atomic']);
     expect(await requestsOf(fresh, () => users.put('ada', user('b')))).toEqual(['atomic']);
     expect(await requestsOf(fresh, () => users.create('ben', user('a'), { ttlMs: HOUR_MS }))).toEqual(['atomic']);
     expect(await keysOf(users.index('email').scan())).toEqual(['ben', 'ada']);

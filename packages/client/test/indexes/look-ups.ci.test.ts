@@ -112,7 +112,7 @@ describe.each([1, 4] as const)('with %i partitions', (partitions) => {
       client.bucket(name, { indexes: { email: { unique: true, key: (user) => user[field] } } }).index('email');
     const found = await Promise.all([open('email').get('a'), open('team').get('a'), open('team').get('x')]);
     expect(found.map((record) => record?.key)).toEqual(['ada', undefined, 'ada']);
-    expect(await requestsOf(() => open('email').get('other'))).toHaveLength(partitions);
+    await eventually(async () => expect(await requestsOf(() => open('email').get('other'))).toHaveLength(partitions));
     await plain.put('ada', { email: 'b' });
     expect([await email.get('a'), (await email.get('b'))?.key]).toEqual([undefined, 'ada']);
     expect(await entriesOf(client, name)).toEqual([]);
@@ -283,15 +283,20 @@ describe.each([1, 4] as const)('with %i partitions', (partitions) => {
     }
   });
 
-  it('warn of a changed function', async () => {
+  it('warn of a function whose input has changed, and check the index', async () => {
     const warnings = warningsWith('KVORUM_INDEX_FUNCTION_CHANGED');
     const { client, name, users, team } = await setUp();
     await Promise.all(Array.from({ length: 20 }, (_, at) => users.put(`u${at}`, { team: 'x' })));
     await collect(team.scan());
     expect(warnings).toEqual([]);
-    const changed = client.bucket(name, { indexes: { team: { key: (user) => user.team.toUpperCase() } } });
-    await collect(changed.index('team').scan());
-    expect(warnings).toEqual([expect.stringMatching(/"team".*new name/)]);
+    const upperCase = schema.transform((user) => ({ team: user.team?.toUpperCase() }));
+    const changed = client.bucket(name, { schema: upperCase, indexes }).index('team');
+    await collect(changed.scan());
+    expect(warnings).toEqual([expect.stringMatching(/"team".*new version/)]);
+    expect(await changed.count({ value: 'X' })).toBe(20);
+    await eventually(async () =>
+      expect(await entriesOf(client, name)).toEqual(Array(20).fill(expect.stringContaining(',sX,'))),
+    );
   });
 
   it('do not rely on an index that is built but not registered', async () => {

@@ -51,7 +51,7 @@ describe('reindex', () => {
     expect(await users.reindex()).toMatchObject({ records: 21, written: 1 });
     const read = sent().filter(({ type, key }) => type === 'get' && !Buffer.from(key).toString().endsWith('late'));
     const keys = read.map(({ key }) => Buffer.from(key).toString());
-    expect(keys.filter((key) => !/#index#(uemail,|nteam,|uemail,slate,)$/.test(key))).toEqual([]);
+    expect(keys.filter((key) => !/#index#((uemail|nteam)(#copies)?,|uemail,slate,)$/.test(key))).toEqual([]);
   });
 
   it('repairs a TTL when nothing else differs', async () => {
@@ -86,16 +86,19 @@ describe('reindex', () => {
     expect([skipped, (await users.index('email').get('b'))?.key]).toEqual([['a'], 'b']);
   });
 
-  it('follows a changed definition, and drops only the undeclared indexes that are named', async () => {
+  it('follows a changed definition, and drops what other definitions have stored under the names', async () => {
     const users = await existing('changing', {});
     await users.put('ada', { email: 'A', team: 'x' });
     const email = { unique: true, key: (user: { email: string }) => user.email.toLowerCase() };
     const next = client.bucket('changing', { indexes: { email, team: { ...indexes.team, unique: true } } });
-    expect(await next.reindex()).toEqual({ records: 1, written: 2, deleted: 1, dropped: [] });
+    expect(await next.reindex()).toEqual({ records: 1, written: 2, deleted: 0, dropped: [] });
     expect(await keysOf(users.index('team').getAll('x'))).toEqual(['ada']);
-    expect((await next.reindex({ drop: ['team', 'email', 'unknown'] })).dropped).toEqual(['team']);
+    expect((await next.reindex({ drop: ['team', 'email', 'unknown'] })).dropped).toEqual(['team', 'email']);
     expect((await next.index('email').get('a'))?.key).toBe('ada');
-    expect(await client.count({ prefix: 'changing#index#nteam,' })).toBe(0);
+    expect(await entriesOf(client, 'changing')).toEqual([
+      expect.stringMatching(/#uemail\+\w+,sa,$/),
+      expect.stringMatching(/#uteam,sx,$/),
+    ]);
     const drop = ['email', 'team'];
     expect((await client.bucket('changing', { indexes: {} }).reindex({ drop })).dropped).toEqual(drop);
     expect(await client.count({ prefix: 'changing#' })).toBe(0);
@@ -104,8 +107,8 @@ describe('reindex', () => {
   it('repairs the entries of more bytes than a transaction can read', { tags: 'release' }, async () => {
     const padding = 'x'.repeat(1_000_000);
     for (let number = 0; number < 40; number += 1) await existing('large', { [number]: { number, padding } });
-    const by = (sign: number) =>
-      client.bucket('large', { indexes: { number: { key: ({ number }: { number: number }) => sign * (number + 1) } } });
+    const key = (sign: number) => (record: { number: number }) => sign * (record.number + 1);
+    const by = (sign: number) => client.bucket('large', { indexes: { number: { key: key(sign), version: 1 } } });
     await by(1).reindex();
     expect(await by(-1).reindex()).toMatchObject({ written: 40, deleted: 40 });
   });
@@ -156,7 +159,7 @@ describe('index format 1', () => {
     const records = Object.entries(fixture).filter(([name]) => name.startsWith('a/b/'));
     await Promise.all(records.map(([name, value]) => fresh.put(name, value)));
     await fresh.bucket('a/b', options).reindex();
-    const stored = await collect(fresh.scan());
+    const stored = (await collect(fresh.scan())).filter(({ keyText }) => !keyText.endsWith('#copies,'));
     expect(Object.fromEntries(stored.map(({ keyText, text }) => [keyText, text]))).toEqual(fixture);
   });
 });

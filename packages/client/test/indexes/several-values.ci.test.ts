@@ -24,7 +24,7 @@ describe('an index with several values per record', () => {
     await posts.put('one', { tags: ['a', 'b', 'a', null, ['c', 1], ['c', undefined]] });
     await posts.put('two', { tags: ['b'] });
     await posts.put('none', { tags: [] });
-    expect(await entriesOf(client, posts.name)).toHaveLength(4);
+    expect(await entriesOf(client, posts.name)).toHaveLength(5);
     expect(await keysOf(posts.index('tag').getAll('b'))).toEqual(['one', 'two']);
     expect(await keysOf(posts.index('tag').getAll(['c', 1]))).toEqual(['one']);
     expect(await keysOf(posts.index('tag').scan())).toEqual(['one', 'two']);

@@ -1,7 +1,7 @@
 /**
- * Builds, in the background, the indexes that a client has used and found not ready.
+ * Builds, in the background, the indexes that a client has used and found not ready, and keeps their copy lists.
  *
- * State, per client: the markers of the indexes that wait, run or were refused. Invariants: a client runs one build at
+ * State, per client: the declarations that wait, run or were refused. Invariants: a client runs one build at
  * a time; nothing here rejects, keeps the process alive or delays `close`.
  */
 import { KvorumError } from '@kvorum/common';
@@ -11,11 +11,11 @@ import { onAbort } from '../../calls/boundary/bridge.ts';
 import { outsideAttempts } from '../../calls/boundary/enclosing-attempts.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
-import { readStored } from './commit-plans.ts';
-import { IndexBuild } from './index-build.ts';
+import { dropUnused } from './drop-index.ts';
 import { KeySource } from './key-source.ts';
-import { hasNoRecords, writeMarker } from './markers.ts';
-import { runBuilds } from './run-builds.ts';
+import { hasMoreRecordsThan } from './markers.ts';
+import { beginOwnBuild, runOwnBuilds } from './own-build.ts';
+import { knowledgeOf, readPlacement } from './placements.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 /** A further index has to wait for a later use. */
@@ -50,7 +50,7 @@ export function lacksRoom(context: ClientContext, index: StoredIndex): boolean {
 
 class BackgroundBuilds {
   readonly #context: ClientContext;
-  /** The outcome of the latest attempt, by marker. */
+  /** The outcome of the latest attempt, by declaration. */
   readonly #pending = new Map<string, Outcome | undefined>();
   readonly #closing = new AbortController();
   /** Resolves when the next attempt may start. */
@@ -63,14 +63,14 @@ class BackgroundBuilds {
   }
 
   request(index: StoredIndex): void {
-    if (this.#pending.has(index.marker) || this.#pending.size === PENDING_MAX) return;
-    this.#pending.set(index.marker, undefined);
+    if (this.#pending.has(index.declaration) || this.#pending.size === PENDING_MAX) return;
+    this.#pending.set(index.declaration, undefined);
     void outsideAttempts(() => this.#build(index));
   }
 
   /** An index that has found no place among the pending ones shares their fate. */
-  lacksRoom({ marker }: StoredIndex): boolean {
-    const outcomes = this.#pending.has(marker) ? [this.#pending.get(marker)] : [...this.#pending.values()];
+  lacksRoom({ declaration }: StoredIndex): boolean {
+    const outcomes = this.#pending.has(declaration) ? [this.#pending.get(declaration)] : [...this.#pending.values()];
     return outcomes.includes('no-room');
   }
 
@@ -82,12 +82,12 @@ class BackgroundBuilds {
         .catch(outcomeOfError);
       this.#turn = attempt;
       const outcome = await attempt;
-      this.#pending.set(index.marker, outcome);
+      this.#pending.set(index.declaration, outcome);
       if (outcome === 'refused' || outcome === 'no-room') await this.#pause(REFUSED_MS);
       if (outcome !== 'again') break;
       await this.#pause(backoffMs(this.#context.random, BACK_OFF, failures));
     }
-    this.#pending.delete(index.marker);
+    this.#pending.delete(index.declaration);
   }
 
   #pause(delayMs: number): Promise<void> {
@@ -105,12 +105,18 @@ class BackgroundBuilds {
 }
 
 async function attemptBuild(source: KeySource, index: StoredIndex): Promise<Outcome> {
-  const marker = await readStored(source, index.marker);
+  const { placement } = await readPlacement(source, index);
+  const isStored = placement.isOwn || placement.otherMarkers.length > 0;
   // A look-up in a bucket that does not exist must not take room, or keep a cluster from being empty for a restore.
-  if (marker === undefined && (await hasNoRecords(source, index))) return 'done';
-  const build = await IndexBuild.begin(source, index, marker ?? (await writeMarker(source, index)));
-  if (build === undefined) return 'no-room';
-  if (!build.isVerified && !build.isRestoring) await runBuilds(source, [build]);
+  if (!isStored && !(await hasMoreRecordsThan(0, source, index))) return 'done';
+  const known = knowledgeOf(source.context, index);
+  const { isInDoubt } = known;
+  if (isInDoubt) known.comparisons.clear();
+  const build = await beginOwnBuild(source, index, isInDoubt ? 'always' : 'if-needed');
+  if (build !== 'wait') await dropUnused(source, index);
+  if (typeof build === 'string') return build === 'wait' ? 'again' : build;
+  if ((!build.isVerified || isInDoubt) && !build.isRestoring) await runOwnBuilds(source, [build]);
+  if (isInDoubt) known.isInDoubt = false;
   return build.isVerified ? 'done' : 'again';
 }
 

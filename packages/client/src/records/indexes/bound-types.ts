@@ -13,7 +13,7 @@ import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions } from '../../calls/key-value.ts';
 import { badRequest } from '../../calls/options/arguments.ts';
 import type { EncodedPart } from './index-encoding.ts';
-import { encodeValue, parseValue } from './index-encoding.ts';
+import { encodeValue, FIRST_PRESENT, parseValue } from './index-encoding.ts';
 import { IndexMemory } from './index-memory.ts';
 import type { Bound } from './index-range.ts';
 import { startingWith } from './index-range.ts';
@@ -22,8 +22,12 @@ import type { StoredIndex } from './stored-index.ts';
 
 /** The type of the part that ends a tuple. */
 const END = 'end';
+const ABSENT = 'absent';
 
-const samples = new IndexMemory((): { types: readonly string[] } => ({ types: [] }));
+const samples = new IndexMemory(
+  (): { types: readonly string[] } => ({ types: [] }),
+  (index) => index.declaration,
+);
 
 /** Checks the argument of a `get`, after the look-up. */
 export function checkValueType(
@@ -47,8 +51,8 @@ export async function checkBoundTypes(
 ): Promise<void> {
   const sample = samples.of(context, index);
   if (found !== undefined) sample.types = typesOf(found);
-  const firstWith = async (start: string): Promise<string | undefined> => {
-    const scan = { span: startingWith(start), likelyMatches: 1, isCount: true };
+  const firstWith = async (start: string, from = start): Promise<string | undefined> => {
+    const scan = { span: { ...startingWith(start), from }, likelyMatches: 1, isCount: true };
     for await (const { cursor, record } of scanIndex(context, index, scan, { ...options, snapshot: false })) {
       if (record instanceof InvalidValueError) continue;
       sample.types = typesOf(cursor);
@@ -62,7 +66,12 @@ export async function checkBoundTypes(
       : parseValue(encoded).parts
     ).entries()) {
       if (sample.types[at] === type) continue;
-      const other = typesOf((await firstWith(encoded.slice(0, start))) ?? '')[at];
+      const earlier = encoded.slice(0, start);
+      let other = typesOf((await firstWith(earlier)) ?? '')[at];
+      // An absent part fits every type, but not the end of the tuple.
+      if (other === ABSENT && type !== END)
+        other = typesOf((await firstWith(earlier, earlier + FIRST_PRESENT)) ?? '')[at];
+      if (type === ABSENT && other !== END) continue;
       // A bound may be longer than the tuples.
       if (other === undefined || (other === END && name !== 'value')) break;
       if (other !== type && (await firstWith(encoded.slice(0, start + 1))) === undefined)

@@ -2,8 +2,8 @@
  * The indexes that one bucket object declares.
  *
  * Invariants, for records that are written only through buckets with these declarations:
- * 1. In a ready index, every record has its entry. The transaction that writes a record writes its entries, whether or
- *    not the index is ready, and a build adds those of older records.
+ * 1. In a ready index, every record has its entry. The transaction that writes a record writes its entries, unless
+ *    the function has no copy yet, and a build adds those of older records.
  * 2. An entry expires after its record. Partitions expire keys independently, so its TTL is longer, and the entry of a
  *    leased record has none.
  * 3. An entry proves nothing. Its user reads the record and computes its position again, so a stale entry is
@@ -21,7 +21,7 @@ import type { Definition } from './stored-index.ts';
 import { StoredIndex } from './stored-index.ts';
 
 const SHAPE =
-  'write indexes: { NAME: { key: (value) => ..., unique: true } }, where unique is optional, ' +
+  'write indexes: { NAME: { key: (value) => ..., unique: true, version: 1 } }, where unique and version are optional, ' +
   'and keys takes the place of key for several values per record';
 
 export class BucketIndexes<Output = unknown> {
@@ -57,9 +57,10 @@ function checkDefinitions(definitions: unknown): [string, Definition][] {
 
 function isDefinition(given: unknown): given is Definition {
   if (!isPlainObject(given)) return false;
-  const { key, keys, unique = false, ...others } = given;
+  const { key, keys, unique = false, version = '', ...others } = given;
   const hasOneFunction = typeof (key ?? keys) === 'function' && (key === undefined || keys === undefined);
-  return hasOneFunction && typeof unique === 'boolean' && Object.keys(others).length === 0;
+  const hasVersion = typeof version === 'string' || Number.isFinite(version);
+  return hasOneFunction && hasVersion && typeof unique === 'boolean' && Object.keys(others).length === 0;
 }
 
 const declared = new WeakMap<object, BucketIndexes>();

@@ -6,7 +6,7 @@ const GRACE_MS = 60_000;
 /** Covers such losses as they add up over a long TTL, and clocks that drift. */
 const GRACE_SHARE = 0.1;
 
-/** How long a record's stamp lives. It must outlast the time from a transaction's read to its commit. */
+/** How long a stamp or a claim lives. It must outlast the time from a transaction's read to its commit. */
 export const STAMP_TTL_MS = 10 * 60_000;
 
 /** Undefined stands for no TTL. A leased record counts as one without. */

@@ -4,7 +4,7 @@ import { encodeUtf8, NO_EXPIRY } from '@kvorum/common';
 import type { Coverage } from '@kvorum/common/internal';
 import { isIndexKey } from '@kvorum/common/internal';
 import { keyBytes } from '../../calls/options/arguments.ts';
-import { entryTtlMs } from './entry-lifetime.ts';
+import { entryTtlMs, STAMP_TTL_MS } from './entry-lifetime.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 /** Whether a write of this record can cover its indexes. Servers take no key of a nested index for a record. */
@@ -18,6 +18,16 @@ export function coverageOf({ marker }: StoredIndex, entryKeys: readonly string[]
 
 export function entryPut(entry: Uint8Array, holder: string, expiry: Expiry, isCovered: boolean): TransactionOperation {
   return { type: 'put', key: entry, value: encodeUtf8(holder), expiry, covered: isCovered || undefined };
+}
+
+/** The keys that a unique entry has in the copies of other functions. */
+export function claimKeysOf({ marker, placement }: StoredIndex, entryKey: string): string[] {
+  return placement.otherMarkers.map((other) => other + entryKey.slice(marker.length));
+}
+
+/** Writes an absent entry in the copy of another function, so that a concurrent write of that value conflicts. */
+export function claimPut(claimKey: string, holder: string): TransactionOperation {
+  return entryPut(keyBytes(claimKey), holder, { type: 'ttl', ttlMs: STAMP_TTL_MS }, false);
 }
 
 export function entryDelete(entry: Uint8Array, isCovered: boolean): TransactionOperation {

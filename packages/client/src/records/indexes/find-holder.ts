@@ -5,6 +5,7 @@ import type { ClientContext } from '../../calls/context.ts';
 import type { GetManyOptions } from '../../calls/key-value.ts';
 import { badRequest } from '../../calls/options/arguments.ts';
 import { buildInBackground } from './background-builds.ts';
+import { hasAbsentPart } from './index-encoding.ts';
 import type { Lead } from './lead.ts';
 import type { OnRead } from './look-up.ts';
 import { LookUp } from './look-up.ts';
@@ -15,7 +16,9 @@ type Holder<Output> = BucketResult<Output> | InvalidValueError | undefined;
 
 export function uniqueEntryKey(index: StoredIndex, value: unknown, remedy: string): string {
   if (!index.isUnique) throw badRequest(`get() needs a unique index, and ${index.title} is not unique; ${remedy}`);
-  return index.entryKey(index.encodeArgument('the value', value));
+  const encoded = index.encodeArgument('the value', value);
+  if (hasAbsentPart(encoded)) throw badRequest(`a tuple with the part null is not unique in ${index.title}; ${remedy}`);
+  return index.entryKey(encoded);
 }
 
 export function findHolder<Output>(

@@ -4,33 +4,38 @@
  *
  * State: the check for an empty bucket that is in flight, which the writers of a client share.
  */
-import { deadlineMissed, throwAsNotApplied } from '../../core/steps/errors.ts';
 import { buildInBackground } from './background-builds.ts';
-import { IndexBuild } from './index-build.ts';
+import { chooseCopy } from './choose-copy.ts';
 import { IndexMemory } from './index-memory.ts';
-import { KeySource } from './key-source.ts';
-import { hasNoRecords, markAsBuilt, saysBuilt, writeMarker } from './markers.ts';
-import { runBuilds } from './run-builds.ts';
-import { awaitShared } from './shared-work.ts';
+import type { KeySource } from './key-source.ts';
+import { hasMoreRecordsThan, markAsBuilt, saysBuilt, writeMarker } from './markers.ts';
+import { beginOwnBuild, runOwnBuilds } from './own-build.ts';
+import { readPlacement } from './placements.ts';
+import type { Shared } from './shared-work.ts';
+import { shareForWrite } from './shared-work.ts';
 import type { StoredIndex } from './stored-index.ts';
 
-const checks = new IndexMemory((): { running?: Promise<boolean> | undefined } => ({}));
+const checks = new IndexMemory(
+  (): Shared<boolean> => ({}),
+  (index) => index.declaration,
+);
 
-export async function buildForWrite({ context, options }: KeySource, index: StoredIndex): Promise<void> {
-  const check = checks.of(context, index);
-  check.running ??= KeySource.use(context, {}, (source) => buildIfFirst(source, index))
-    .catch(throwAsNotApplied)
-    .finally(() => (check.running = undefined));
-  const timedOut = () => deadlineMissed(`while the write prepared ${index.title}`);
-  if (!(await awaitShared(context, check.running, options, timedOut))) buildInBackground(context, index);
+/** It also reads the copy list again, and lists the function unless that needs a comparison. */
+export async function buildForWrite(source: KeySource, index: StoredIndex): Promise<void> {
+  const { context } = source;
+  const isBuilt = await shareForWrite(source, index, checks.of(context, index), (own) => buildIfFirst(own, index));
+  if (!isBuilt) buildInBackground(context, index);
 }
 
 /** The build is a whole run, which also finds what unaware writers have written before the registration. */
-async function buildIfFirst(source: KeySource, index: StoredIndex): Promise<boolean> {
-  if (saysBuilt(await source.get(index.marker)) || !(await hasNoRecords(source, index))) return false;
-  const marker = await writeMarker(source, index);
-  const build = await IndexBuild.begin(source, index, marker);
-  if (build === undefined) await markAsBuilt(source, index, marker);
-  else await runBuilds(source, [build]);
-  return build?.isVerified === true;
+async function buildIfFirst(source: KeySource, declared: StoredIndex): Promise<boolean> {
+  const { placement } = await readPlacement(source, declared);
+  const index = placement.isOwn ? declared.at(placement) : await chooseCopy(source, declared, 'never');
+  if (typeof index === 'string') return false;
+  if (saysBuilt(await source.get(index.marker)) || (await hasMoreRecordsThan(0, source, index))) return false;
+  const build = await beginOwnBuild(source, index, 'never');
+  if (build === 'no-room') await markAsBuilt(source, index, await writeMarker(source, index));
+  if (typeof build === 'string') return false;
+  await runOwnBuilds(source, [build]);
+  return build.isVerified;
 }

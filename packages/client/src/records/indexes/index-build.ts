@@ -10,14 +10,14 @@
  * its marker has not been dropped since before the run read the first record; while a restore is unfinished, the record
  * of a stale entry may still come, so a run deletes no entry and verifies nothing.
  */
-import type { Versioned } from '@kvorum/common';
+import type { Version, Versioned } from '@kvorum/common';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { BATCHES_IN_FLIGHT, batchesOf } from './batches.ts';
 import { EntryDifferences } from './entry-differences.ts';
 import type { KeySource, ScannedKey } from './key-source.ts';
 import { markAsBuilt, saysBuilt } from './markers.ts';
 import type { Registration } from './registration.ts';
-import { isRestoring, isVerified, readRegistration, register, verify } from './registration.ts';
+import { isRestoring, isVerified, readRegistration, register, sinceAtHome, verify } from './registration.ts';
 import type { RepairResult } from './repair.ts';
 import { repair } from './repair.ts';
 import { deleteStaleEntries, scanEntries } from './stale-entries.ts';
@@ -72,6 +72,10 @@ export class IndexBuild {
 
   get isVerified(): boolean {
     return this.#isVerified;
+  }
+
+  get since(): Version {
+    return sinceAtHome(this.#source, this.index.marker, this.#registration);
   }
 
   get isRestoring(): boolean {

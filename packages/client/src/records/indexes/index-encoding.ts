@@ -9,6 +9,7 @@
  * Digits are lowercase hexadecimal, and to invert a digit is to subtract it from 15. The encodings are:
  * - Text: each code point, and then `,`. Those from `0` to `z` stay. A lower one is `.` and 2 digits, a higher one `|`
  *   and 4 digits, and one above U+FFFF `~` and 6 digits.
+ * - Absent, only as a part of a tuple: `a`.
  * - Boolean: `b0` or `b1`.
  * - Date: `d` and its milliseconds, with the digits of a number.
  * - Bigint: `i1`, the number of its magnitude's digits in 8 digits, and those digits. A negative one has `i0`, and the
@@ -30,6 +31,9 @@ export const HIGHEST = '\x7f';
 const TEXT_END = ',';
 const TUPLE_START = 't';
 const TUPLE_END = ')';
+const ABSENT = 'a';
+/** The parts that are not absent sort from this character on. */
+export const FIRST_PRESENT = 'b';
 
 /** The length up to which a key holds a whole position. */
 export const HEAD_LENGTH = 512;
@@ -40,6 +44,7 @@ const NUMBER_DIGITS = 16;
 const BIGINT_LENGTH_DIGITS = 8;
 const numberBytes = Buffer.alloc(NUMBER_DIGITS / 2);
 const TYPES: Readonly<Record<string, string>> = {
+  a: 'absent',
   b: 'boolean',
   d: 'date',
   i: 'bigint',
@@ -59,7 +64,7 @@ export function encodePrefix(prefix: unknown): string {
   if (!Array.isArray(prefix))
     throw new TypeError(`a prefix is a string or the first parts of a tuple; got ${describe(prefix)}`);
   let encoded = TUPLE_START;
-  for (const part of prefix) encoded += encodeScalar(part);
+  for (const part of prefix) encoded += part === null ? ABSENT : encodeScalar(part);
   return encoded;
 }
 
@@ -108,10 +113,17 @@ export function parseValue(encoded: string): { readonly parts: EncodedPart[]; re
   return { parts, end: isComplete ? Math.min(at + (isTuple ? TUPLE_END.length : 0), encoded.length) : encoded.length };
 }
 
+/** Whether the value at the start of a position is a tuple with an absent part. */
+export function hasAbsentPart(encoded: string): boolean {
+  return encoded.startsWith(TUPLE_START) && parseValue(encoded).parts.some(({ type }) => type === 'absent');
+}
+
 function endOfPart(encoded: string, start: number): number {
   switch (encoded.charAt(start)) {
     case TUPLE_START:
       return start + TUPLE_START.length;
+    case ABSENT:
+      return start + ABSENT.length;
     case 'b':
       return start + 'b0'.length;
     case 's':

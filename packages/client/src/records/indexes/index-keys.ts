@@ -8,16 +8,20 @@
  * - For a marker: `u` for a unique index or `n` for another, `*` if it is declared with `keys`, and the index's name as
  *   text (index-encoding.ts). The value is `building` or `built`. Declarations of different kinds are therefore
  *   different indexes, even under one name.
- * - For an entry: the same, and the record's position. The value is the record's key.
+ * - For the marker of a further copy, which has the values of another function: the same, with `+` and 8 digits before
+ *   the comma that ends the name.
+ * - For the copy list (copy-list.ts): the same as the first marker, with `#copies` before that comma. The `#` keeps all
+ *   releases from taking it for a marker.
+ * - For an entry: the same as a marker, and the record's position. The value is the record's key.
  * - For a stamp: `x`, the SHA-256 of the record's stored key, `.` and a number. The value is empty. `touch` and
  *   `persist` write the stamp, which lives ten minutes. Its number is the lowest that routes it to the record's
  *   partition under the cluster's first count. Keys with `y` are never written.
  *
- * A position is the encoded value, followed by the record's key as text unless the index is unique. A position above
+ * A position is the encoded value, followed by the record's key as text unless the value must be unique. One above
  * 512 characters is stored as its first 512 and the SHA-256 of the whole. Digests are lowercase hexadecimal.
  */
 import { createHash } from 'node:crypto';
-import type { Layout } from '@kvorum/common';
+import type { Layout, Random } from '@kvorum/common';
 import { defaultLimits, encodeUtf8, groupOfKey, KvorumError } from '@kvorum/common';
 import { layoutAfter } from '@kvorum/common/internal';
 import { encodeText, SHORTENED_LENGTH_MAX } from './index-encoding.ts';
@@ -27,6 +31,9 @@ const NOT_UNIQUE = 'n';
 const MULTI_VALUED = '*';
 const STAMP = 'x';
 const NEVER_WRITTEN = 'y';
+const FURTHER_COPY = '+';
+const COPY_ID_DIGITS = 8;
+const COPY_ID = /^(?:[\da-f]{8})?$/;
 const MARKER_BYTES_MAX = defaultLimits.keyBytesMax - SHORTENED_LENGTH_MAX;
 
 /** The tries per group to find a key beside another. They all fail only if a tag in the bucket's name routes both. */
@@ -77,6 +84,33 @@ export class IndexKeys {
   #markerOf(name: string, { isUnique, isMultiValued }: IndexKind): string {
     return this.#root + (isUnique ? UNIQUE : NOT_UNIQUE) + (isMultiValued ? MULTI_VALUED : '') + encodeText(name);
   }
+}
+
+export function copyListKey(firstMarker: string): string {
+  return `${firstMarker.slice(0, -1)}#copies,`;
+}
+
+/** The common start of the markers and entries of all copies but the first. */
+export function furtherCopiesPrefix(firstMarker: string): string {
+  return firstMarker.slice(0, -1) + FURTHER_COPY;
+}
+
+export function copyMarker(firstMarker: string, id: string): string {
+  return id === '' ? firstMarker : `${furtherCopiesPrefix(firstMarker)}${id},`;
+}
+
+/** The id of the copy that has this marker or entry. */
+export function copyIdIn(firstMarker: string, key: string): string | undefined {
+  const id = key.startsWith(firstMarker) ? '' : key.slice(firstMarker.length, firstMarker.length + COPY_ID_DIGITS);
+  return isCopyId(id) && key.startsWith(copyMarker(firstMarker, id)) ? id : undefined;
+}
+
+export function drawCopyId(random: Random): string {
+  return random.nextUint32().toString(16).padStart(COPY_ID_DIGITS, '0');
+}
+
+export function isCopyId(id: unknown): id is string {
+  return typeof id === 'string' && COPY_ID.test(id);
 }
 
 /** Appends the first number that routes the key to the group of `neighbour`, so that it adds no group to a commit. */

@@ -9,19 +9,23 @@ const INDEXES_MAX = 10_000;
 
 export class IndexMemory<Value> {
   readonly #create: (context: ClientContext) => Value;
+  readonly #keyOf: (index: StoredIndex) => string;
   readonly #byClient = new WeakMap<ClientContext, Map<string, Value>>();
 
-  constructor(create: (context: ClientContext) => Value) {
+  /** By default, all functions that use a copy of an index share its value. */
+  constructor(create: (context: ClientContext) => Value, keyOf = (index: StoredIndex): string => index.marker) {
     this.#create = create;
+    this.#keyOf = keyOf;
   }
 
-  of(context: ClientContext, { marker }: StoredIndex): Value {
+  of(context: ClientContext, index: StoredIndex): Value {
+    const key = this.#keyOf(index);
     const values = this.#valuesOf(context);
-    let value = values.get(marker);
+    let value = values.get(key);
     if (value !== undefined) return value;
     if (values.size === INDEXES_MAX) values.delete(values.keys().next().value as string);
     value = this.#create(context);
-    values.set(marker, value);
+    values.set(key, value);
     return value;
   }
 
@@ -29,10 +33,10 @@ export class IndexMemory<Value> {
   trim(context: ClientContext, sizeOf: (value: Value) => number, sizeMax: number): void {
     const values = this.#valuesOf(context);
     let size = [...values.values()].reduce((sum, value) => sum + sizeOf(value), 0);
-    for (const [marker, value] of values) {
+    for (const [key, value] of values) {
       if (size <= sizeMax) return;
       size -= sizeOf(value);
-      if (sizeOf(value) > 0) values.delete(marker);
+      if (sizeOf(value) > 0) values.delete(key);
     }
   }
 

@@ -15,6 +15,7 @@ import { HEAD_LENGTH, shortened } from './index-encoding.ts';
 import type { IndexRange } from './index-range.ts';
 import { isCursor, rangeOf, startingWith } from './index-range.ts';
 import type { IndexResult, IndexScanOptions, UniqueBucketIndex } from './indexes.ts';
+import { placeForLookUp } from './placed-index.ts';
 import type { IndexScan, Match } from './scan-index.ts';
 import { scanIndex, scanIndexInBatches } from './scan-index.ts';
 import type { StoredIndex } from './stored-index.ts';
@@ -25,9 +26,10 @@ type RecordMatch<Output> = Match<Output> & Examined<Output>;
 export function indexReads<Output>(context: ClientContext, index: StoredIndex<Output>): UniqueBucketIndex<Output> {
   return {
     async get(value, options = {}) {
-      const holder = await findHolder(context, index, uniqueEntryKey(index, value, 'use getAll(value)'), options);
+      const placed = await placeForLookUp(context, index, options);
+      const holder = await findHolder(context, placed, uniqueEntryKey(placed, value, 'use getAll(value)'), options);
       if (holder instanceof InvalidValueError) throw holder;
-      await checkValueType(context, index, value, holder !== undefined, options);
+      await checkValueType(context, placed, value, holder !== undefined, options);
       return holder;
     },
     async getAll(value, options = {}) {
@@ -38,7 +40,7 @@ export function indexReads<Output>(context: ClientContext, index: StoredIndex<Ou
     scan: (options = {}) => recordsIn(context, index, options),
     async page(options = {}) {
       const { format, title } = index;
-      const query = [index.marker, rangeOf(index, options, false).span];
+      const query = [index.firstMarker, rangeOf(index, options, false).span];
       async function* read(after: Uint8Array | undefined, likelyRecords: number) {
         const cursor = after && (await lengthened(context, index, textDecoder.decode(after), options));
         yield* readMatches(context, index, { ...options, cursor }, likelyRecords);

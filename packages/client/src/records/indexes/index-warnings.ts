@@ -19,8 +19,8 @@ export function warnOfChangedFunction(context: ClientContext, index: StoredIndex
   warnOnce(context, index, 'KVORUM_INDEX_FUNCTION_CHANGED', () => {
     const record = JSON.stringify(hideTokens(`${index.format.name}/${key}`));
     const cause = `the writer of ${record} has computed another value for ${index.title} than this program does`;
-    const remedy = 'give the index a new name, or call reindex() once all programs have the same function';
-    return `${cause}, so look-ups miss records; ${remedy}`;
+    const remedy = 'give the index a new version whenever its schema, or anything that its function uses, changes';
+    return `${cause}, so look-ups scan until the index has been checked; ${remedy}`;
   });
 }
 

@@ -8,14 +8,15 @@ import type { ReindexProgress } from './reindex-progress.ts';
 /** A value that is not a tuple. Values of different types are never equal, not even `1` and `1n`. */
 export type IndexScalar = string | number | bigint | boolean | Date;
 
-/** A value that an index holds. Tuples sort by their first part, then by their second, and so on. */
-export type IndexValue = IndexScalar | readonly IndexScalar[];
+/** A value that an index holds. Tuples sort by their first part, then by their second, and so on, `null` first. */
+export type IndexValue = IndexScalar | readonly (IndexScalar | null)[];
 
 /** Declares one index of a bucket. */
 export interface IndexDefinition<Value> {
   /**
    * Computes the indexed value of a record, as a read returns it. It must depend on the record alone. `undefined` or
-   * `null`, also as a part of a tuple, leaves the record out of the index.
+   * `null` leaves the record out of the index. As a part of a tuple, both stand for `null`, and the tuple need not be
+   * unique.
    */
   readonly key: (
     value: Value,
@@ -24,6 +25,11 @@ export interface IndexDefinition<Value> {
   readonly keys?: undefined;
   /** Whether a write is refused if another record has the same value. Default: false. */
   readonly unique?: boolean | undefined;
+  /**
+   * Names what the function computes. A new version gets new entries, and all programs with one version share theirs.
+   * Default: the client tells functions apart by their text, and by their result for a stand-in record.
+   */
+  readonly version?: string | number | undefined;
 }
 
 /**
@@ -46,6 +52,8 @@ export interface MultiValueIndexDefinition<Value> {
   readonly key?: undefined;
   /** Whether a write is refused if another record has one of the values. Default: false. */
   readonly unique?: boolean | undefined;
+  /** Like {@link IndexDefinition.version}. */
+  readonly version?: string | number | undefined;
 }
 
 /** The option `indexes` of {@link Client.bucket}: the definitions by name. */
@@ -60,7 +68,11 @@ export type IndexValueOf<Definition> = Definition extends
   ? unknown extends Result
     ? ReturnType<JSON['parse']>
     : Result extends readonly unknown[]
-      ? { readonly [Part in keyof Result]: NonNullable<Result[Part]> }
+      ? {
+          readonly [Part in keyof Result]: undefined extends Result[Part]
+            ? NonNullable<Result[Part]> | null
+            : Result[Part];
+        }
       : NonNullable<Result>
   : never;
 
@@ -164,7 +176,7 @@ export interface TransactionIndex<Output, Key = IndexValue> {
 
 /** Options of {@link IndexedBucket.reindex}. `timeoutMs` applies to each step. */
 export interface ReindexOptions extends CallOptions {
-  /** The names of stored indexes to delete. An index stays if the bucket declares it. Default: none. */
+  /** The names of stored indexes to delete. The entries of the bucket's own functions stay. Default: none. */
   readonly drop?: readonly string[] | undefined;
   /** Called after each batch of records. The run waits for a promise that it returns, and ends if it throws. */
   readonly onProgress?: ((progress: ReindexProgress) => unknown) | undefined;

@@ -6,8 +6,9 @@
  * entries again. From then on, each page brings the marks that its group has set since, as of the same instant. So an
  * entry that is destroyed meanwhile is not missed, and a stream of unaware writes cannot starve the call.
  *
- * An index is *ready* if its registration is verified. As soon as a group reports otherwise, also in the middle of a
- * call, the candidates come from a scan of the records instead of the marks.
+ * An index is *ready* if its registration is verified, and the copy list names the function for that registration. As
+ * soon as a group reports otherwise, also in the middle of a call, the candidates come from a scan of the records
+ * instead of the marks.
  *
  * State: the marks that the call has seen, and the candidates. Invariant: after `catchUp`, each record that has a
  * wanted position throughout the call has its entry on the page of that position, or is a candidate. In a long range,
@@ -37,6 +38,7 @@ import type { Lead } from './lead.ts';
 import { leadOf } from './lead.ts';
 import type { MarkedRecord, States, Wants } from './unsettled-records.ts';
 import { candidatesAmong, lastMarkRead, readMarkedSince, recordsOf } from './unsettled-records.ts';
+import { doubt, isListedFor } from './placements.ts';
 import { scanRecords } from './record-scans.ts';
 import type { Wanted } from './record-search.ts';
 import { RecordSearch } from './record-search.ts';
@@ -71,7 +73,7 @@ export class LookUp<Output> {
   readonly #reports = new Map<GroupId, Report>();
   #states: States;
   #candidates: Lead[] = [];
-  #isReady = true;
+  #isReady: boolean;
   /** The first scan of the records. */
   #scanning: Promise<void> | undefined;
   /** The last candidate of the latest scan, if that scan has left out further ones. */
@@ -89,7 +91,8 @@ export class LookUp<Output> {
     onRead?: OnRead,
   ): Promise<LookUp<Output>> {
     // The settler forgets a repaired record, so what it knows must not be newer than the state that the call reads.
-    const known = mayLagBehindClient(options) ? Settled.NOTHING : settlerOf(context, index).known;
+    const usesMemory = index.placement.isOwn && !mayLagBehindClient(options);
+    const known = usesMemory ? settlerOf(context, index).known : Settled.NOTHING;
     return new LookUp(await KeySource.open(context, options), index, wanted, known, onRead);
   }
 
@@ -117,6 +120,7 @@ export class LookUp<Output> {
     this.#order = wanted.order;
     this.#settler = settlerOf(source.context, index);
     this.#known = known;
+    this.#isReady = index.placement.isOwn;
     this.#onRead = onRead;
     this.#states = known.states;
   }
@@ -140,7 +144,10 @@ export class LookUp<Output> {
     const { entries, next, served } = await this.#read(group, (marksAfter) => {
       return { type: 'index-entries', key, end, marker: this.#marker, detail, reverse, keysMax, marksAfter };
     });
-    return { entries, count: entries.length, next, served };
+    // The scan of the records finds all candidates, and the lists may be those of another function.
+    if (!this.index.placement.isOwn) return { entries: [], count: 0, next: undefined, served };
+    const usable = this.#isReady ? entries : entries.map((entry) => ({ ...entry, isListed: false }));
+    return { entries: usable, count: entries.length, next, served };
   }
 
   /** Returns the record of a lead. It needs no request if the record has come with its entry, or from a scan. */
@@ -151,16 +158,16 @@ export class LookUp<Output> {
     return { value: new Uint8Array(entry.record.value), version: entry.record.version, served: entry.served };
   }
 
-  /** Returns undefined if the lead is stale. Warns if the record's writer has computed another position. */
+  /** Returns undefined if the lead is stale. Checks the index if the record's writer has computed another position. */
   async locate(lead: Lead, stored: Found | undefined): Promise<Located<Output> | InvalidValueError | undefined> {
     const located = await this.index.locateAt(lead.entryKey, lead.key, stored);
     const isElsewhere = !(located instanceof InvalidValueError) && located?.positions.has(lead.entryKey) !== true;
-    if (isElsewhere && lead.entry?.isListed === true && lead.entry.record !== undefined)
-      warnOfChangedFunction(this.source.context, this.index, lead.key);
+    if (isElsewhere && this.#isReady && lead.entry?.isListed === true && lead.entry.record !== undefined)
+      this.#doubtFunction(lead.key);
     return isElsewhere ? undefined : located;
   }
 
-  /** Whether every group that the call has heard from has had a verified registration. */
+  /** Whether the index has been ready in every group that the call has heard from. */
   get isReady(): boolean {
     return this.#isReady;
   }
@@ -172,6 +179,7 @@ export class LookUp<Output> {
   async catchUp(): Promise<boolean> {
     const unasked = this.#isReady ? this.groups.filter((group) => !this.#reports.has(group)) : [];
     await Promise.all(unasked.map((group) => this.#askForMarks(group)));
+    await this.#confirmCopy((group) => this.#reports.get(group)?.state);
     const isSettled = [...this.#reports].every(([group, report]) => this.#isSettled(group, report));
     if (this.#isReady && !isSettled) await this.#settle();
     if (!this.#known.isEmpty) this.#add(await this.#known.candidates(this.index, this.#wants));
@@ -187,6 +195,7 @@ export class LookUp<Output> {
    */
   async catchUpDuring(reads: Promise<unknown>): Promise<boolean> {
     await Promise.all([reads, this.#settle()]);
+    await this.#confirmCopy((group) => this.#states.get(group));
     for (const [group, state] of this.#states) this.#noteState(group, state);
     if (!this.#known.isEmpty) this.#add(await this.#known.candidates(this.index, this.#wants));
     this.#hasCaughtUp = true;
@@ -215,7 +224,7 @@ export class LookUp<Output> {
   /** Asks for the repair of the candidates among these leads whose entries are not among them. */
   reportMissingEntries(leads: readonly Lead[]): void {
     const candidates = leads.filter(({ entry }) => entry === undefined);
-    if (candidates.length === 0) return;
+    if (candidates.length === 0 || !this.#isReady) return;
     const present = new Set(leads.filter(({ entry }) => entry !== undefined).map(({ entryKey }) => entryKey));
     const lacking = candidates.filter(({ entryKey }) => !present.has(entryKey));
     this.#settler.retry(this.index, lacking);
@@ -223,6 +232,7 @@ export class LookUp<Output> {
 
   close(): void {
     this.source.release();
+    if (!this.#isReady) return;
     for (const [group, { state }] of this.#reports)
       if (state !== undefined) this.#settler.notice(this.index, group, state);
   }
@@ -248,6 +258,20 @@ export class LookUp<Output> {
       this.#states = new Map(this.#states).set(group, state);
       return answer;
     }
+  }
+
+  async #confirmCopy(stateIn: (group: GroupId) => IndexState | undefined): Promise<void> {
+    const { source, index } = this;
+    if (!this.#isReady) return;
+    const since = stateIn(groupOfKey(source.layout, this.#marker))?.since;
+    if (!(await isListedFor(source, index, since))) this.#isReady = false;
+  }
+
+  #doubtFunction(key: string): void {
+    const { context } = this.source;
+    if (!doubt(context, this.index)) return;
+    warnOfChangedFunction(context, this.index, key);
+    buildInBackground(context, this.index);
   }
 
   #fallBackOnScan(): Promise<void> {

@@ -56,7 +56,8 @@ function droppedMeanwhile({ title }: StoredIndex): KvorumError {
   return new KvorumError('conflict', `${cause}; call reindex() again if the index is still needed`);
 }
 
-export async function hasNoRecords(source: KeySource, { format }: StoredIndex): Promise<boolean> {
-  const first = await source.records(format, 'keys', 1).next();
-  return first.done === true;
+export async function hasMoreRecordsThan(count: number, source: KeySource, { format }: StoredIndex): Promise<boolean> {
+  const records = source.records(format, 'keys', count + 1);
+  for (let seen = 0; seen <= count; seen += 1) if ((await records.next()).done === true) return false;
+  return true;
 }

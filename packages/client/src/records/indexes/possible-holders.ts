@@ -4,16 +4,15 @@
  * In a ready index, these are the marked records, and the holder of an entry whose expiry has not left its mark yet. In
  * any other index, the writer must scan the bucket.
  */
-import { groupOfKey } from '@kvorum/common';
-import { keyBytes } from '../../calls/options/arguments.ts';
 import { buildForWrite } from './first-write.ts';
 import { KeySource } from './key-source.ts';
 import type { Lead } from './lead.ts';
 import { LookUp } from './look-up.ts';
+import { isListedFor } from './placements.ts';
 import { scanRecords } from './record-scans.ts';
 import type { Wanted } from './record-search.ts';
 import { RecordSearch } from './record-search.ts';
-import { readState } from './registration.ts';
+import { readHomeState } from './registration.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 /** A node limits the time that one client's reads may take. */
@@ -30,13 +29,13 @@ export async function prepareToAdd(
 ): Promise<PossibleHolders> {
   const { context, options } = source;
   if (!index.isUnique || entryKeys.size === 0) {
-    const isReady = await KeySource.use(context, options, (fresh) => isVerifiedAtMarker(fresh, index));
+    const isReady = await KeySource.use(context, options, (fresh) => isReadyAtMarker(fresh, index));
     if (!isReady) await buildForWrite(source, index);
     return () => [];
   }
   const wanted: Wanted = { wants: (entryKey) => entryKeys.has(entryKey) };
   const open = () => LookUp.open(context, index, wanted, options);
-  const settled = await LookUp.use(open, (lookUp) => settle(lookUp, entryKeys));
+  const settled = index.placement.isOwn ? await LookUp.use(open, (lookUp) => settle(lookUp, entryKeys)) : undefined;
   const leads = settled ?? (await buildAndScan(source, index, wanted));
   const holders = new Map(Array.from(entryKeys, (entryKey): [string, Lead[]] => [entryKey, []]));
   for (const lead of leads) holders.get(lead.entryKey)?.push(lead);
@@ -51,9 +50,9 @@ async function buildAndScan(source: KeySource, index: StoredIndex, wanted: Wante
 }
 
 /** Asks one partition, because a write that claims nothing must not depend on all of them. */
-async function isVerifiedAtMarker(source: KeySource, index: StoredIndex): Promise<boolean> {
-  const state = await readState(source, index, groupOfKey(source.layout, keyBytes(index.marker)));
-  return state?.isVerified === true;
+async function isReadyAtMarker(source: KeySource, index: StoredIndex): Promise<boolean> {
+  const state = await readHomeState(source, index.marker);
+  return state?.isVerified === true && isListedFor(source, index, state.since);
 }
 
 /**

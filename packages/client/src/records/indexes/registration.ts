@@ -4,7 +4,7 @@
  * Only the marker's partition notices that the marker is deleted, and it then ends the other registrations. It
  * therefore registers first and unregisters last, so that a client which stops in between leaks nothing.
  */
-import type { GroupId } from '@kvorum/common';
+import type { GroupId, Version } from '@kvorum/common';
 import { groupOfKey, KvorumError } from '@kvorum/common';
 import type {
   IndexMarksAnswer,
@@ -21,6 +21,8 @@ import { Partition } from '../../partitions/partition.ts';
 /** The state of an index in every partition. */
 export type Registration = ReadonlyMap<GroupId, IndexState>;
 
+type Marked = Pick<StoredIndex, 'marker'>;
+
 export function isVerified(registration: Registration): boolean {
   return [...registration.values()].every((state) => state.isVerified);
 }
@@ -30,7 +32,7 @@ export function isRestoring(registration: Registration): boolean {
 }
 
 /** Returns undefined unless the index is registered in every partition. */
-export function readRegistration(source: KeySource, index: StoredIndex): Promise<Registration | undefined> {
+export function readRegistration(source: KeySource, index: Marked): Promise<Registration | undefined> {
   return collect(source, (group) => readState(source, index, group));
 }
 
@@ -41,7 +43,7 @@ export function readRegistration(source: KeySource, index: StoredIndex): Promise
 export async function register(source: KeySource, index: StoredIndex): Promise<Registration | undefined> {
   const command = { type: 'index-register', key: keyBytes(index.marker) } as const;
   const registerIn = (group: GroupId) => send(source, command, group).catch(unlessNoRoom);
-  const home = groupOfKey(source.layout, command.key);
+  const home = homeGroupOf(source, index.marker);
   const atHome = await registerIn(home);
   const registration =
     atHome && (await collect(source, async (group) => (group === home ? atHome : registerIn(group))));
@@ -62,7 +64,7 @@ export async function verify(source: KeySource, index: StoredIndex, registration
 
 export async function unregister(source: KeySource, marker: string): Promise<void> {
   const command = { type: 'index-unregister', key: keyBytes(marker) } as const;
-  const home = groupOfKey(source.layout, command.key);
+  const home = homeGroupOf(source, marker);
   const others = dataGroups(source.layout).filter((group) => group !== home);
   await Promise.all(others.map((group) => send(source, command, group)));
   await send(source, command, home);
@@ -71,7 +73,7 @@ export async function unregister(source: KeySource, marker: string): Promise<voi
 /** Reads a page of a partition's marks above the sequence number `after`. */
 export function readMarks(
   { context, layout, options }: KeySource,
-  { marker }: StoredIndex,
+  { marker }: Marked,
   group: GroupId,
   after: number,
 ): Promise<IndexMarksAnswer> {
@@ -79,12 +81,21 @@ export function readMarks(
   return Partition.of(layout, group).ask(context, query, 'index-marks', options);
 }
 
-export async function readState(
-  source: KeySource,
-  index: StoredIndex,
-  group: GroupId,
-): Promise<IndexState | undefined> {
+export async function readState(source: KeySource, index: Marked, group: GroupId): Promise<IndexState | undefined> {
   return (await readMarks(source, index, group, Number.MAX_SAFE_INTEGER)).state;
+}
+
+/** The marker's partition speaks for the registration in a copy list. */
+export function homeGroupOf({ layout }: KeySource, marker: string): GroupId {
+  return groupOfKey(layout, keyBytes(marker));
+}
+
+export function readHomeState(source: KeySource, marker: string): Promise<IndexState | undefined> {
+  return readState(source, { marker }, homeGroupOf(source, marker));
+}
+
+export function sinceAtHome(source: KeySource, marker: string, registration: Registration): Version {
+  return (registration.get(homeGroupOf(source, marker)) as IndexState).since;
 }
 
 async function collect(

@@ -10,7 +10,7 @@ import type { KeySource, ScannedKey } from './key-source.ts';
 import type { ReindexProgress } from './reindex-progress.ts';
 import { writeEach } from '../../calls/boundary/bounded-writer.ts';
 
-interface Listeners {
+export interface Listeners {
   readonly onProgress?: ((progress: ReindexProgress) => unknown) | undefined;
   /** Gets each invalid record before anything is repaired. It may throw to end the run. */
   readonly onInvalid?: (error: InvalidValueError) => void;

@@ -16,13 +16,14 @@ import type { Batch } from '../../keys/reads/batch.ts';
 import { itemsOf } from '../../keys/reads/batch.ts';
 import type { AskForPage } from '../../keys/reads/scan.ts';
 import { scanBatches } from '../../keys/reads/scan.ts';
-import { HEAD_LENGTH, HIGHEST, parseValue } from './index-encoding.ts';
+import { hasAbsentPart, HEAD_LENGTH, HIGHEST, parseValue } from './index-encoding.ts';
 import type { Span } from './index-range.ts';
 import { includes, intersection, rankOf, spanAfter } from './index-range.ts';
 import { warnOfDuplicate } from './index-warnings.ts';
 import type { Lead } from './lead.ts';
 import { leadOf } from './lead.ts';
 import { LookUp } from './look-up.ts';
+import { placeForLookUp } from './placed-index.ts';
 import type { StoredIndex } from './stored-index.ts';
 import { Partition } from '../../partitions/partition.ts';
 import { resumeAfterSplit } from '../../partitions/walk.ts';
@@ -69,14 +70,15 @@ export function scanIndex<Output>(
 /** A look-up knows the marks of its own groups only, so after a split a new one continues behind the last match. */
 export function scanIndexInBatches<Output>(
   context: ClientContext,
-  index: StoredIndex<Output>,
+  declared: StoredIndex<Output>,
   scan: IndexScan,
   options: GetManyOptions,
 ): AsyncGenerator<Batch<Match<Output>>, void, undefined> {
   const yielded = new Set<string>();
   let { cursor } = scan;
   return resumeAfterSplit(async function* () {
-    const span = intersection(scan.span, spanAfter(index, cursor, scan.reverse === true));
+    const span = intersection(scan.span, spanAfter(declared, cursor, scan.reverse === true));
+    const index = await placeForLookUp(context, declared, options);
     const positions = positionsIn(index, span);
     const wants = (_: string, position: string): boolean => includes(positions, position);
     const lookUp = await LookUp.open(context, index, { wants, order: scan }, options);
@@ -107,7 +109,7 @@ export function scanIndexInBatches<Output>(
 
 /** A span of a unique index may begin among the duplicates of one position. */
 function positionsIn({ isUnique }: StoredIndex, { from, to }: Span): Span {
-  return { from: isUnique ? from.slice(0, parseValue(from).end) : from, to };
+  return { from: isUnique && !hasAbsentPart(from) ? from.slice(0, parseValue(from).end) : from, to };
 }
 
 /** Yields the entries and the candidates that may be in the span, in the order of their heads. */

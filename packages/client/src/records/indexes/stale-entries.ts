@@ -47,6 +47,7 @@ export async function deleteStaleEntries(
  * mark, and the repair of its absent record deletes it.
  */
 export async function deleteUnlistedEntries(source: KeySource, index: StoredIndex): Promise<void> {
+  if (!index.placement.isOwn) return;
   const registration = await readRegistration(source, index);
   if (registration === undefined || !isVerified(registration)) {
     await deleteStaleEntries(source, index);

@@ -1,12 +1,12 @@
 /**
  * One declared index: where a record belongs in it.
  *
- * A record's *position* is its encoded value, followed by its encoded key unless the index is unique. Its *entry* is a
- * key that holds the shortened position, and whose value is the record's key. A record has one position for each of its
- * distinct values, and only an index that is declared with `keys` gives it several.
+ * A record's *position* is its encoded value, followed by its encoded key unless the value must be unique. Its
+ * *entry* is a key that holds the shortened position, and whose value is the record's key. A record has one position
+ * for each of its distinct values, and only an index that is declared with `keys` gives it several.
  */
 import { types } from 'node:util';
-import type { Versioned } from '@kvorum/common';
+import type { Version, Versioned } from '@kvorum/common';
 import { defaultLimits } from '@kvorum/common';
 import { INDEX_ENTRIES_PER_RECORD_MAX } from '@kvorum/common/internal';
 import type { BucketFormat } from '../buckets/bucket-format.ts';
@@ -15,7 +15,8 @@ import { RoundedIntegerError } from '../buckets/codecs.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { textDecoder } from '../../calls/boundary/results.ts';
 import { badRequest, describe } from '../../calls/options/arguments.ts';
-import { encodeText, encodeValue, shortened } from './index-encoding.ts';
+import { identityOfFunction, identityOfVersion } from './function-identity.ts';
+import { encodeText, encodeValue, hasAbsentPart, shortened } from './index-encoding.ts';
 import type { IndexKeys } from './index-keys.ts';
 import type { IndexDefinitions } from './indexes.ts';
 
@@ -38,23 +39,75 @@ export interface Located<Output = unknown> {
   readonly positions: Positions;
 }
 
+/** Where a function finds its entries among the stored copies of its index. */
+export interface Placement {
+  readonly marker: string;
+  /** Whether the copy has the function's values. If not, its entries are only hints, and writes are unaware of it. */
+  readonly isOwn: boolean;
+  /** The registration for which that is known: its `since` in the marker's partition. */
+  readonly since: Version | undefined;
+  /** The copies of other functions. */
+  readonly otherMarkers: readonly string[];
+}
+
 export class StoredIndex<Output = unknown> {
   readonly format: BucketFormat<Output>;
   readonly name: string;
   readonly isUnique: boolean;
   /** Whether the index is declared with `keys`. */
   readonly isMultiValued: boolean;
-  /** The key that says that the index exists, and the prefix of its entries. */
+  /** The marker of the first copy, which names the index. */
+  readonly firstMarker: string;
+  /** The key that says that the copy exists, and the prefix of its entries. */
   readonly marker: string;
+  readonly placement: Placement;
+  readonly #keys: IndexKeys;
+  readonly #definition: Definition;
   readonly #compute: (value: never) => unknown;
+  #identity: string | undefined;
+  #declaration: string | undefined;
+  /** The latest result of `at`. */
+  #placed: StoredIndex<Output> | undefined;
 
-  constructor(format: BucketFormat<Output>, keys: IndexKeys, name: string, definition: Definition) {
+  /** An index without a placement owns no copy. */
+  constructor(
+    format: BucketFormat<Output>,
+    keys: IndexKeys,
+    name: string,
+    definition: Definition,
+    placement?: Placement,
+  ) {
     this.format = format;
     this.name = name;
     this.isUnique = definition.unique === true;
     this.isMultiValued = definition.keys !== undefined;
-    this.marker = keys.marker(name, this);
+    this.firstMarker = keys.marker(name, this);
+    this.placement = placement ?? { marker: this.firstMarker, isOwn: false, since: undefined, otherMarkers: [] };
+    this.marker = this.placement.marker;
+    this.#keys = keys;
+    this.#definition = definition;
     this.#compute = (definition.keys ?? definition.key).bind(definition);
+  }
+
+  /** Names the function. */
+  get identity(): string {
+    const { version, key, keys } = this.#definition;
+    this.#identity ??=
+      version === undefined ? identityOfFunction(keys ?? key, this.#compute) : identityOfVersion(version);
+    return this.#identity;
+  }
+
+  /** Names the index and the function. */
+  get declaration(): string {
+    this.#declaration ??= this.firstMarker + this.identity;
+    return this.#declaration;
+  }
+
+  /** The same declaration, with the entries of a copy. */
+  at(placement: Placement): StoredIndex<Output> {
+    if (this.#placed?.placement !== placement)
+      this.#placed = new StoredIndex(this.format, this.#keys, this.name, this.#definition, placement);
+    return this.#placed;
   }
 
   /** The index and its bucket, for messages. */
@@ -74,10 +127,11 @@ export class StoredIndex<Output = unknown> {
 
   /** `stored` is undefined for a value that is about to be written. */
   positionsOf(key: string, value: Output, stored?: Versioned): Positions {
-    const suffix = this.isUnique ? '' : encodeText(key);
     const positions = new Map<string, string>();
-    for (const encoded of this.#encodedValuesOf(key, value, stored))
-      positions.set(this.entryKey(encoded + suffix), encoded + suffix);
+    for (const encoded of this.#encodedValuesOf(key, value, stored)) {
+      const position = this.isUnique && !hasAbsentPart(encoded) ? encoded : encoded + encodeText(key);
+      positions.set(this.entryKey(position), position);
+    }
     const excess = this.isMultiValued ? excessOf(positions) : undefined;
     if (excess === undefined) return positions;
     const message = `the index ${JSON.stringify(this.name)} gives the record ${excess}`;
@@ -155,7 +209,7 @@ export class StoredIndex<Output = unknown> {
       // A promise is refused below, and its rejection must not end the process.
       if (computed instanceof Promise) computed.catch(() => undefined);
       const values = this.isMultiValued ? elementsOf(computed) : [computed];
-      return values.filter(isComplete).map(encodeValue);
+      return values.filter((each) => !isMissing(each)).map((each) => encodeValue(withNulls(each)));
     } catch (cause) {
       const failure = cause instanceof Error ? cause.message : String(cause);
       const remedy = 'correct the record, or return undefined to leave it out';
@@ -182,8 +236,9 @@ function excessOf(positions: Positions): string | undefined {
   return `${cause}; return fewer or shorter values, or split the record`;
 }
 
-function isComplete(value: unknown): boolean {
-  return Array.isArray(value) ? !value.some(isMissing) : !isMissing(value);
+/** An argument must say `null` for an absent part, so that a variable which was never set selects no records. */
+function withNulls(value: unknown): unknown {
+  return Array.isArray(value) && value.includes(undefined) ? Array.from(value, (part: unknown) => part ?? null) : value;
 }
 
 function isMissing(value: unknown): boolean {

@@ -3,7 +3,7 @@
  * bucket within one partition. Its checks stand in for the reads of a transaction:
  * - Each index is ready, so the servers release the old entries.
  * - No split has divided the bucket.
- * - Each unique entry is absent or names the record.
+ * - Each unique entry is absent or names the record, also in the copies of other functions.
  * - No record has been marked in a unique index since the client settled it.
  *
  * State: the number of direct puts in a row that these checks have rejected. One rejection is normal, as for a value
@@ -19,9 +19,10 @@ import type { CallOptions } from '../../calls/key-value.ts';
 import { buildInBackground } from '../indexes/background-builds.ts';
 import type { BucketIndexes } from '../indexes/bucket-indexes.ts';
 import { entriesOfValue } from './entry-moves.ts';
-import { canCover, coverageOf, entryExpiry, entryPut, ttlMsOf } from '../indexes/entry-steps.ts';
+import { canCover, claimKeysOf, claimPut, coverageOf, entryExpiry, entryPut, ttlMsOf } from '../indexes/entry-steps.ts';
 import { KeySource } from '../indexes/key-source.ts';
 import { lastMarkRead } from '../indexes/unsettled-records.ts';
+import { placeForWrite } from '../indexes/placed-index.ts';
 import { readState } from '../indexes/registration.ts';
 import type { Settled } from '../indexes/settled.ts';
 import { settlerOf } from '../indexes/settler.ts';
@@ -51,13 +52,15 @@ export class DirectPuts {
     const layout = this.#context.core.layout ?? (await this.#context.ready(options));
     const group = this.#onlyGroupIn(layout);
     if (group === undefined || !canCover(key)) return undefined;
+    const indexes = await placeForWrite(this.#context, this.#indexes, options);
+    if (indexes.all.some(({ placement }) => placement.since === undefined)) return undefined;
     if (
       this.#rejections >= REJECTIONS_MAX &&
-      !(await KeySource.use(this.#context, options, (source) => this.#wouldPass(source, group)))
+      !(await KeySource.use(this.#context, options, (source) => this.#wouldPass(source, indexes, group)))
     )
       return undefined;
 
-    const targets = await entriesOfValue(this.#indexes, key, write.value);
+    const targets = await entriesOfValue(indexes, key, write.value);
     const expiry = entryExpiry(ttlMsOf(write.expiry));
     const splits = splitsOf(layout);
     const checks: TransactionCheck[] = [];
@@ -69,13 +72,19 @@ export class DirectPuts {
       const coverage = coverageOf(index, entryKeys);
       const { marker, entries } = coverage;
       // A client that has not settled yet can rely on an index that has never had a mark.
-      const { since, newestMark = 0 } = known?.stateOf(group) ?? {};
-      const settled = known && newestMark;
+      const { since } = index.placement;
+      const state = known?.stateOf(group);
+      const settled = known && (state !== undefined && state.since === since ? state.newestMark : 0);
       checks.push({ type: 'index', key: write.key, marker, since, settled, splits });
       covers.push(coverage);
       for (const entry of entries) {
         if (index.isUnique) checks.push({ type: 'absent-or-value', key: entry, value: encodeUtf8(key) });
         entryPuts.push(entryPut(entry, key, expiry, true));
+      }
+      for (const claimKey of index.isUnique ? entryKeys.flatMap((entryKey) => claimKeysOf(index, entryKey)) : []) {
+        const claim = claimPut(claimKey, key);
+        checks.push({ type: 'absent-or-value', key: claim.key, value: encodeUtf8(key) });
+        entryPuts.push(claim);
       }
     }
     return { type: 'atomic', key: write.key, checks, operations: [{ ...write, covers }, ...entryPuts] };
@@ -90,10 +99,10 @@ export class DirectPuts {
     return groups.length === 1 && hasLog(layout) ? groups[0] : undefined;
   }
 
-  async #wouldPass(source: KeySource, group: GroupId): Promise<boolean> {
+  async #wouldPass(source: KeySource, { all }: BucketIndexes, group: GroupId): Promise<boolean> {
     const passes = async (index: StoredIndex): Promise<boolean> => {
       const state = await readState(source, index, group);
-      if (state?.isVerified !== true) {
+      if (state?.isVerified !== true || state.since !== index.placement.since) {
         buildInBackground(this.#context, index);
         return false;
       }
@@ -102,7 +111,7 @@ export class DirectPuts {
       settler.notice(index, group, state);
       return state.newestMark <= lastMarkRead(settler.known.stateOf(group), state);
     };
-    return (await Promise.all(this.#indexes.all.map(passes))).every(Boolean);
+    return (await Promise.all(all.map(passes))).every(Boolean);
   }
 }
 

@@ -4,8 +4,13 @@
  *
  * State: the record that claims each entry. Invariant: a record takes a unique value only after the transaction has
  * read every other record that may have it.
+ *
+ * Programs with other functions use other copies of the index, and the younger copy's writers know of the older one. So
+ * a record that takes a unique value also *claims* it in the other copies: the transaction reads and writes the value's
+ * entry there. Two writers of one value then conflict, whichever copies they use.
  */
 import type { CheckedRead, Move, RecordChange } from './entry-moves.ts';
+import { claimKeysOf } from '../indexes/entry-steps.ts';
 import type { PossibleHolders } from '../indexes/possible-holders.ts';
 import { prepareToAdd } from '../indexes/possible-holders.ts';
 import type { KeySource } from '../indexes/key-source.ts';
@@ -25,6 +30,8 @@ export interface Assignment extends RecordMove {
   readonly held: readonly { readonly entryKey: string; readonly isOwn: boolean }[];
   /** The entries to delete. */
   readonly left: readonly string[];
+  /** The entries of its new unique values in other copies, with the holders that they have. */
+  readonly claims: readonly { readonly entryKey: string; readonly holder: Uint8Array | undefined }[];
 }
 
 export class EntryClaims {
@@ -34,7 +41,7 @@ export class EntryClaims {
   readonly #moves: ReadonlyMap<string, RecordMove>;
   readonly #claimants = new Map<string, string>();
 
-  /** The moves belong to indexes with one marker. */
+  /** The moves belong to indexes with one placement. */
   constructor(read: CheckedRead, source: KeySource, moves: readonly RecordMove[]) {
     this.#read = read;
     this.#source = source;
@@ -52,13 +59,19 @@ export class EntryClaims {
     // A new record starts the build of an index that is not ready, even if the index leaves the record out.
     const adds = newEntries.size > 0 || moves.some((move) => move.change.exists && !move.change.existed);
     const uniqueEntries = index.isUnique ? moves.flatMap(({ from, to }) => [...from, ...to]) : [];
+    const claimedEntries = index.isUnique ? [...newEntries].flatMap((key) => [key, ...claimKeysOf(index, key)]) : [];
     // The transaction keeps what it has read, so the entries need no round trip of their own.
-    const [possibleHolders] = await Promise.all([
+    const [searched, claimed] = await Promise.all([
       adds ? prepareToAdd(this.#source, index, newEntries) : () => [],
+      Promise.all(claimedEntries.map(this.#read)),
       Promise.all(uniqueEntries.map(this.#read)),
     ]);
     if (!index.isUnique) return moves.map((move) => this.#assignUnread(move));
-    return Promise.all(moves.map((move) => this.#assign(move, possibleHolders)));
+    const assignments = await Promise.all(moves.map((move) => this.#assign(move, searched)));
+    if (claimed.every((entry) => entry === undefined)) return assignments;
+    // A claim leaves an existing entry to its holder, so the entry does not tell who has written it since the search.
+    const searchedAgain = await prepareToAdd(this.#source, index, newEntries);
+    return Promise.all(moves.map((move) => this.#assign(move, searchedAgain)));
   }
 
   #claimNew(move: RecordMove): string[] {
@@ -75,7 +88,8 @@ export class EntryClaims {
   #assignUnread(move: RecordMove): Assignment {
     const { change, index, from, to } = move;
     const held = Array.from(to, (entryKey) => ({ entryKey, isOwn: from.has(entryKey) }));
-    return { change, index, from, to, held, left: [...from].filter((entryKey) => !this.#claimants.has(entryKey)) };
+    const left = [...from].filter((entryKey) => !this.#claimants.has(entryKey));
+    return { change, index, from, to, held, left, claims: [] };
   }
 
   async #assign(move: RecordMove, possibleHolders: PossibleHolders): Promise<Assignment> {
@@ -83,7 +97,11 @@ export class EntryClaims {
       Promise.all(Array.from(move.to, (entryKey) => this.#enter(move, entryKey, possibleHolders))),
       Promise.all(Array.from(move.from, (entryKey) => this.#leave(move, entryKey))),
     ]);
-    return { ...move, held: entered.flat(), left: left.flat() };
+    const claims = [...move.to]
+      .filter((entryKey) => !move.from.has(entryKey))
+      .flatMap((entryKey) => claimKeysOf(move.index, entryKey))
+      .map(async (entryKey) => ({ entryKey, holder: (await this.#read(entryKey))?.value }));
+    return { ...move, held: entered.flat(), left: left.flat(), claims: await Promise.all(claims) };
   }
 
   /** Returns the entry if it is to be deleted. */

@@ -2,8 +2,8 @@
  * Adds to a transaction the operations that keep indexes in step with its records, by the invariants of
  * indexes/bucket-indexes.ts. Stateless.
  *
- * Invariant: each write covers the indexes that its bucket declares, so only a duplicate is
- * marked. The transaction deletes the old entries itself, because those of an unverified index may be in no list.
+ * Invariant: each write covers the copies that its bucket's functions own, so only a duplicate is
+ * marked there. The transaction deletes the old entries itself, because those of an unverified index may be in no list.
  */
 import type { Expiry, TransactionOperation } from '@kvorum/common';
 import { KEEP_EXPIRY } from '@kvorum/common';
@@ -15,8 +15,11 @@ import { EntryClaims } from './entry-claims.ts';
 import { STAMP_TTL_MS } from '../indexes/entry-lifetime.ts';
 import type { CheckedRead, RecordChange, WrittenRecord } from './entry-moves.ts';
 import { readChange } from './entry-moves.ts';
-import { canCover, coverageOf, entryDelete, entryExpiry, entryPut, ttlMsOf } from '../indexes/entry-steps.ts';
+import { canCover, claimPut, coverageOf, entryDelete, entryExpiry, entryPut, ttlMsOf } from '../indexes/entry-steps.ts';
+import type { BucketIndexes } from '../indexes/bucket-indexes.ts';
 import type { KeySource } from '../indexes/key-source.ts';
+import { placeForWrite } from '../indexes/placed-index.ts';
+import { hasMoved } from '../indexes/placements.ts';
 
 /**
  * Returns all operations of the transaction, with the given ones at their positions. `source` serves the reads that
@@ -28,29 +31,51 @@ export async function withEntries(
   records: readonly WrittenRecord[],
   operations: readonly TransactionOperation[],
 ): Promise<TransactionOperation[]> {
-  const changes = await Promise.all(records.map((record) => readChange(read, record)));
+  const changes = await Promise.all((await placeAll(source, records)).map((record) => readChange(read, record)));
   const claims = movesByIndex(changes).map((moves) => new EntryClaims(read, source, moves).assign());
-  const assignments = (await Promise.all(claims)).flat();
+  const all = (await Promise.all(claims)).flat();
+  const indexes = new Set(all.map(({ index }) => index));
+  if ([...indexes].some((index) => hasMoved(source.context, index)))
+    return withEntries(read, source, records, operations);
+  const assignments = all.filter(({ index }) => index.placement.isOwn);
   const entryWrites = await Promise.all(assignments.map((assignment) => entryWritesOf(read, source, assignment)));
   const covering = assignments.filter(({ change }) => canCover(change.key));
   return [
     ...withCovers(operations, covering),
     ...changes.flatMap((change) => stampWritesOf(source, change)),
+    ...all.flatMap(claimWritesOf),
     ...entryWrites.flat(),
     ...covering.flatMap(coverOfTouch),
   ];
 }
 
+async function placeAll({ context, options }: KeySource, records: readonly WrittenRecord[]): Promise<WrittenRecord[]> {
+  const placed = new Map<BucketIndexes, BucketIndexes>();
+  for (const { indexes } of records)
+    if (!placed.has(indexes)) placed.set(indexes, await placeForWrite(context, indexes, options));
+  return records.map((record) => ({ ...record, indexes: placed.get(record.indexes) as BucketIndexes }));
+}
+
+function claimWritesOf({ change, claims }: Assignment): TransactionOperation[] {
+  return claims.map(({ entryKey, holder }) =>
+    holder === undefined
+      ? claimPut(entryKey, change.key)
+      : { type: 'put', key: keyBytes(entryKey), value: holder, expiry: KEEP_EXPIRY },
+  );
+}
+
 /** Several bucket objects may declare one index. */
 function movesByIndex(changes: readonly RecordChange[]): RecordMove[][] {
-  const byMarker = new Map<string, RecordMove[]>();
+  const byName = new Map<string, RecordMove[]>();
   for (const change of changes)
     for (const move of change.moves) {
-      const moves = byMarker.get(move.index.marker) ?? [];
+      const { placement, marker, declaration } = move.index;
+      const name = placement.isOwn ? marker : declaration;
+      const moves = byName.get(name) ?? [];
       moves.push({ ...move, change });
-      byMarker.set(move.index.marker, moves);
+      byName.set(name, moves);
     }
-  return [...byMarker.values()];
+  return [...byName.values()];
 }
 
 /** Each put of a record carries the record's final entries. */

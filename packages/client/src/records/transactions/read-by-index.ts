@@ -14,6 +14,7 @@ import { rangeOf } from '../indexes/index-range.ts';
 import type { IndexValue } from '../indexes/indexes.ts';
 import type { KeySource } from '../indexes/key-source.ts';
 import type { OnRead } from '../indexes/look-up.ts';
+import { placeForLookUp } from '../indexes/placed-index.ts';
 import { scanIndex } from '../indexes/scan-index.ts';
 import type { StoredIndex } from '../indexes/stored-index.ts';
 
@@ -31,11 +32,12 @@ export interface IndexReader {
 
 export async function readByIndex<Output>(
   reader: IndexReader,
-  index: StoredIndex<Output>,
+  declared: StoredIndex<Output>,
   value: unknown,
 ): Promise<BucketEntry<Output> | undefined> {
-  const entryKey = uniqueEntryKey(index, value, 'a transaction cannot read the range of a value');
   const { context, options } = await reader.source();
+  const index = await placeForLookUp(context, declared, options);
+  const entryKey = uniqueEntryKey(index, value, 'a transaction cannot read the range of a value');
   const suggested = await findHolder(context, index, entryKey, options, reader.onRead);
   const entry = await reader.entry(entryKey);
   let invalid: InvalidValueError | undefined;

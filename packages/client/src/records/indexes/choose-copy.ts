@@ -1,0 +1,136 @@
+/**
+ * Lists a function in a copy of its index. It takes the first of these that applies:
+ *
+ * 1. The copy that lists it, unless that copy has been verified under another registration since.
+ * 2. A verified copy whose entries agree with the function, and that lists no function known to differ.
+ * 3. An unverified copy that lists no function known to differ. If another client is building it, the function waits.
+ * 4. A new copy.
+ *
+ * Stateless. Invariant: only a copy's listed functions write its entries, apart from the claims of entry-claims.ts.
+ */
+import type { Version } from '@kvorum/common';
+import { readStored } from './commit-plans.ts';
+import { EntryComparison } from './compare-entries.ts';
+import type { Copy } from './copy-list.ts';
+import { COPIES_MAX, CopyList } from './copy-list.ts';
+import { storedCopyIds } from './drop-index.ts';
+import { mayBeEqual } from './function-identity.ts';
+import { IndexBuild } from './index-build.ts';
+import { copyMarker, drawCopyId } from './index-keys.ts';
+import type { KeySource } from './key-source.ts';
+import { knowledgeOf, knownPlacement, remember } from './placements.ts';
+import { isVerified, readRegistration, sinceAtHome } from './registration.ts';
+import { runBuilds } from './run-builds.ts';
+import type { StoredIndex } from './stored-index.ts';
+
+/** A build reports this often. After three missed reports, another function may take its copy. */
+export const BUILD_REPORT_MS = 3000;
+const BUILD_SILENCE_MS = 3 * BUILD_REPORT_MS + 1000;
+
+/**
+ * A comparison reads the whole bucket, so a write waits for none. `always` also compares a copy that lists the function
+ * among others.
+ */
+export type Comparing = 'never' | 'if-needed' | 'always';
+
+/** `wait` stands for another client's build, or for a comparison that the caller has ruled out. */
+export type Obstacle = 'wait' | 'no-room';
+
+type Choice = Pick<Copy, 'id' | 'since'> & { readonly isVerified: boolean };
+
+/** Returns the index in the chosen copy. */
+export async function chooseCopy(
+  source: KeySource,
+  index: StoredIndex,
+  comparing: Comparing,
+): Promise<StoredIndex | Obstacle> {
+  const { context } = source;
+  for (;;) {
+    let list = await CopyList.read(source, index);
+    // A copy enters the list before its marker is written, so a list that misses it is outdated, and cannot be stored.
+    if (list.needsReport) list = list.including(await storedCopyIds(source, index.firstMarker));
+    const { own } = list;
+    const isShared = own !== undefined && (own.functions.length > 1 || own.isInherited === true);
+    const since = own && (await verifiedSince(source, index, own));
+    if (comparing === 'always' && isShared && since !== undefined && !(await agrees(source, index, own, since))) {
+      await list.vacating(own.id).store();
+      continue;
+    }
+    const choice =
+      own !== undefined && (since === undefined || since === own.since)
+        ? { ...own, isVerified: since !== undefined }
+        : await chooseAnew(source, index, list, comparing);
+    if (typeof choice === 'string') {
+      // A waiting writer must claim its values in the copies that others have added meanwhile.
+      if (knownPlacement(context, index, Infinity) === undefined) remember(context, index, list);
+      return choice;
+    }
+    const isListed = choice.id === own?.id && choice.since === own.since && choice.isVerified && !list.needsReport;
+    const next = isListed ? list : list.listing(choice.id, choice.since);
+    if (!isListed && !(await next.store())) continue;
+    knowledgeOf(context, index).comparisons.clear();
+    remember(context, index, next);
+    const marker = copyMarker(index.firstMarker, choice.id);
+    return index.at({ marker, isOwn: true, since: choice.since, otherMarkers: [] });
+  }
+}
+
+/** Reports that the function builds its copy under this registration. Returns false if it has lost the copy. */
+export async function reportBuild(source: KeySource, index: StoredIndex, since: Version): Promise<boolean> {
+  for (;;) {
+    const list = await CopyList.read(source, index);
+    const { own } = list;
+    if (own === undefined || copyMarker(index.firstMarker, own.id) !== index.marker) return false;
+    const next = list.listing(own.id, since);
+    if (!(await next.store())) continue;
+    remember(source.context, index, next);
+    return true;
+  }
+}
+
+async function chooseAnew(
+  source: KeySource,
+  index: StoredIndex,
+  list: CopyList,
+  comparing: Comparing,
+): Promise<Choice | Obstacle> {
+  let idle: Copy | undefined;
+  let mustWait = false;
+  for (const copy of list.copies.toReversed()) {
+    const since = await verifiedSince(source, index, copy);
+    const isOutdated = since !== undefined && since !== copy.since;
+    if (!isOutdated && !copy.functions.every((each) => mayBeEqual(each, index.identity))) continue;
+    if (since === undefined) {
+      if (copy.functions.length > 0 && Math.abs(list.ageMs(copy)) < BUILD_SILENCE_MS) mustWait = true;
+      else idle ??= copy;
+    } else if (comparing === 'never') mustWait = true;
+    else if (await agrees(source, index, copy, since)) return { id: copy.id, since, isVerified: true };
+  }
+  if (mustWait) return 'wait';
+  if (idle === undefined && list.copies.length >= COPIES_MAX) return 'no-room';
+  const id = idle?.id ?? (list.copies.length === 0 ? '' : drawCopyId(source.context.random));
+  return { id, isVerified: false };
+}
+
+/** The `since` of a copy's registration in the marker's partition, if every partition has verified the copy. */
+async function verifiedSince(source: KeySource, index: StoredIndex, { id }: Copy): Promise<Version | undefined> {
+  const marker = copyMarker(index.firstMarker, id);
+  const registration = await readRegistration(source, { marker });
+  return registration !== undefined && isVerified(registration) ? sinceAtHome(source, marker, registration) : undefined;
+}
+
+async function agrees(source: KeySource, index: StoredIndex, copy: Copy, since: Version): Promise<boolean> {
+  const known = knowledgeOf(source.context, index);
+  const earlier = known.comparisons.get(copy.id);
+  if (earlier?.since === since) return earlier.agrees;
+  const placed = index.at({ marker: copyMarker(index.firstMarker, copy.id), isOwn: true, since, otherMarkers: [] });
+  const comparison = new EntryComparison(source, placed, copy.isInherited === true);
+  const result = await comparison.agrees();
+  if (result && comparison.hasAbsentParts) {
+    const build = await IndexBuild.begin(source, placed, await readStored(source, placed.marker));
+    if (build !== undefined) await runBuilds(source, [build]);
+  }
+  known.comparisons.set(copy.id, { since, agrees: result });
+  if (result) known.isInDoubt = false;
+  return result;
+}

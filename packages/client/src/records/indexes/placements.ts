@@ -1,0 +1,126 @@
+/**
+ * Tells a call which copy of an index its function uses.
+ *
+ * State, per client and function: the placement that the copy list gave last, and what the client has found out itself.
+ * A placement may be outdated, so look-ups and writes compare its `since` with what the servers report.
+ */
+import type { Version } from '@kvorum/common';
+import type { ClientContext } from '../../calls/context.ts';
+import { readStored } from './commit-plans.ts';
+import type { Copy } from './copy-list.ts';
+import { CopyList } from './copy-list.ts';
+import { mayBeEqual } from './function-identity.ts';
+import { copyMarker } from './index-keys.ts';
+import { IndexMemory } from './index-memory.ts';
+import type { KeySource } from './key-source.ts';
+import { hasMoreRecordsThan } from './markers.ts';
+import { readHomeState } from './registration.ts';
+import type { Placement, StoredIndex } from './stored-index.ts';
+
+/** How long a client ignores further signs of a wrong entry after it has checked the index. */
+const DOUBT_PAUSE_MS = 10 * 60_000;
+/** The size up to which look-ups scan a bucket rather than trust the unchecked index of release 0.8. */
+const SCANNED_RECORDS_MAX = 1000;
+
+export interface Knowledge {
+  placement?: Placement | undefined;
+  readAtMs: number;
+  /** The comparisons with copies that the list does not reflect, by id. A client that may not write keeps them. */
+  readonly comparisons: Map<string, { readonly since: Version; readonly agrees: boolean }>;
+  /** Whether a look-up has met an entry that another function has computed. The client scans until it has checked. */
+  isInDoubt: boolean;
+  doubtedAtMs: number;
+}
+
+const memory = new IndexMemory(
+  (): Knowledge => ({ readAtMs: 0, comparisons: new Map(), isInDoubt: false, doubtedAtMs: -Infinity }),
+  (index) => index.declaration,
+);
+
+export function knowledgeOf(context: ClientContext, index: StoredIndex): Knowledge {
+  return memory.of(context, index);
+}
+
+/** Undefined unless the function had a copy when the client last read the list, and that is recent enough. */
+export function knownPlacement(context: ClientContext, index: StoredIndex, ageMsMax: number): Placement | undefined {
+  const { placement, readAtMs } = memory.of(context, index);
+  return placement?.isOwn === true && context.clock.monotonicMs() - readAtMs < ageMsMax ? placement : undefined;
+}
+
+/** Whether the client has learned since that a write must cover or claim other copies. */
+export function hasMoved(context: ClientContext, index: StoredIndex): boolean {
+  const before = index.placement;
+  const { marker, isOwn, otherMarkers } = memory.of(context, index).placement ?? before;
+  return isOwn !== before.isOwn || marker !== before.marker || otherMarkers.length > before.otherMarkers.length;
+}
+
+/** Reads the list. `needsUpkeep` says that a background build should list the function, or drop unused copies. */
+export async function readPlacement(
+  source: KeySource,
+  index: StoredIndex,
+): Promise<{ readonly placement: Placement; readonly needsUpkeep: boolean }> {
+  const { context } = source;
+  const startMs = context.clock.monotonicMs();
+  const stored = await CopyList.read(source, index);
+  const isUpgraded = stored.copies.length === 0 && (await readStored(source, index.firstMarker)) !== undefined;
+  const list = isUpgraded ? stored.including(['']) : stored;
+  const trusted = isUpgraded ? await inheritedCopy(source, index) : undefined;
+  const known = memory.of(context, index);
+  // A slow read must not replace what the client has learned meanwhile.
+  if (known.placement === undefined || known.readAtMs <= startMs) {
+    remember(context, index, list, trusted);
+    known.readAtMs = startMs;
+  }
+  const placement = known.placement as Placement;
+  return { placement, needsUpkeep: list.copies.length > 0 && (list.needsReport || list.unused.length > 0) };
+}
+
+/** Whether the function is listed in its copy for this registration. Another client may have listed it meanwhile. */
+export async function isListedFor(source: KeySource, index: StoredIndex, since: Version | undefined): Promise<boolean> {
+  if (since === index.placement.since) return index.placement.isOwn;
+  const { placement } = await readPlacement(source, index);
+  return placement.isOwn && placement.marker === index.marker && placement.since === since;
+}
+
+/** Derives the placement from a list that was just read or stored. */
+export function remember(
+  context: ClientContext,
+  index: StoredIndex,
+  list: CopyList,
+  trusted?: Pick<Copy, 'id' | 'since'>,
+): void {
+  const known = memory.of(context, index);
+  const agreeing = list.copies.find(({ id }) => known.comparisons.get(id)?.agrees === true);
+  const compared = agreeing && { id: agreeing.id, since: known.comparisons.get(agreeing.id)?.since };
+  const own = known.isInDoubt ? undefined : (compared ?? list.own ?? trusted);
+  const similar = list.copies.findLast(({ functions }) => functions.every((each) => mayBeEqual(each, index.identity)));
+  const id = (own ?? similar ?? list.copies.at(-1))?.id ?? '';
+  const others = list.copies.filter((copy) => copy.id !== own?.id);
+  known.readAtMs = context.clock.monotonicMs();
+  known.placement = {
+    marker: copyMarker(index.firstMarker, id),
+    isOwn: own !== undefined,
+    since: own?.since,
+    otherMarkers: others.map((copy) => copyMarker(index.firstMarker, copy.id)),
+  };
+}
+
+/** Stops trusting the function's copy. Returns false if the client has done so recently. */
+export function doubt(context: ClientContext, index: StoredIndex): boolean {
+  const known = memory.of(context, index);
+  const nowMs = context.clock.monotonicMs();
+  if (nowMs - known.doubtedAtMs < DOUBT_PAUSE_MS) return false;
+  known.doubtedAtMs = nowMs;
+  known.isInDoubt = true;
+  known.placement = undefined;
+  known.comparisons.clear();
+  return true;
+}
+
+/** A large index of release 0.8 answers until it has been compared, so that the upgrade makes no look-up time out. */
+async function inheritedCopy(source: KeySource, index: StoredIndex): Promise<Pick<Copy, 'id' | 'since'> | undefined> {
+  if (memory.of(source.context, index).comparisons.has('')) return undefined;
+  if (!(await hasMoreRecordsThan(SCANNED_RECORDS_MAX, source, index))) return undefined;
+  const state = await readHomeState(source, index.firstMarker);
+  return state?.isVerified === true ? { id: '', since: state.since } : undefined;
+}
