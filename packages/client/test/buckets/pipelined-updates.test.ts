@@ -1,7 +1,11 @@
 /** Updates of one key that run before the earlier ones have committed. */
+import type { Layout } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
-import { afterAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { TracedCore } from '../../src/calls/boundary/tracing.ts';
 import { DELETE } from '../../src/index.ts';
+import type { Verdict } from '../../src/keys/writes/commit.ts';
+import { UpdateChain } from '../../src/records/transactions/update-chain.ts';
 import { collect, refusal } from '../shared-cluster.ts';
 
 const cluster = await startTestCluster({ nodes: 1, partitions: 4 });
@@ -19,7 +23,7 @@ it('reads once, commits many updates in one request, and gives each its own entr
   expect(await Promise.all(upTo(100).map(() => counts.update('many', change, { onServed })))).toEqual(upTo(100));
   expect([change.mock.calls.length, revisions.length]).toEqual([100, 101]);
   // The commands of a request are served at one revision.
-  expect(new Set(revisions).size).toBeLessThan(100);
+  expect(new Set(revisions).size).toBeLessThan(10);
   const changes = await collect(counts.history({ key: 'many' }));
   expect(changes.map(({ value }) => value).toReversed()).toEqual(upTo(100));
 });
@@ -70,6 +74,33 @@ it('follows a deletion, and survives a cancellation and differing timeouts', asy
     { reason: refusal('cancelled') },
     ...later,
   ]);
+});
+
+it('sends no chain check below cluster version 9', async () => {
+  await using older = await cluster.connect();
+  const submit = vi.spyOn(TracedCore.prototype, 'submit');
+  onTestFinished(() => void vi.restoreAllMocks());
+  await older.get('absent');
+  const core = submit.mock.contexts.at(-1) as TracedCore;
+  vi.spyOn(core, 'layout', 'get').mockReturnValue({ ...(core.layout as Layout), clusterVersion: 8 });
+  const bucket = older.bucket<number>('counts');
+  expect(await Promise.all(upTo(20).map(() => bucket.update('older', increment)))).toEqual(upTo(20));
+  const checks = submit.mock.calls.flatMap(([operation]) => ('checks' in operation ? operation.checks : []));
+  expect(checks.map(({ type }) => type)).toEqual(upTo(20).map(() => 'version'));
+});
+
+it('reads a key that the previous link does not know only after that link has ended', async () => {
+  const chain = new UpdateChain({ layout: undefined }, () => undefined);
+  const owner = { wait: <Value>(promise: Promise<Value>) => promise };
+  const [key, get] = [Uint8Array.of(1), vi.fn()];
+  let answer = (_verdict: Verdict): void => undefined;
+  const verdict = new Promise<Verdict>((resolve) => (answer = resolve));
+  void chain.lead(owner).commit({ type: 'atomic', key, checks: [], operations: [] }, [], () => verdict);
+  const reading = chain.follow(owner).read?.(key, get);
+  expect(get).not.toHaveBeenCalled();
+  answer({ type: 'committed', version: 1, results: [] });
+  await reading;
+  expect(get).toHaveBeenCalledOnce();
 });
 
 describe.each(['{one}', 'spread'])('the indexed bucket %s', (name) => {

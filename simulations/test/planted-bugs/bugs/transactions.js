@@ -51,7 +51,7 @@ export const transactionBugs = [
       scenario: undefined,
       test: {
         file: 'packages/client/test/buckets/pipelined-updates.test.ts',
-        title: 'gives new entries the TTL that an uncommitted update has left',
+        title: 'reads a key that the previous link does not know only after that link has ended',
       },
     },
   ),

@@ -44,7 +44,7 @@ interface TransactionScope<Result> {
   read(key: Uint8Array): Promise<KeyRead>;
   /** Serves the reads for indexes that the commit need not check. */
   readonly source: () => Promise<KeySource>;
-  /** Resolves in a later turn of the event loop. */
+  /** Resolves in a later turn of the event loop, if the body may leave work unawaited. */
   readonly nextTurn: () => Promise<void>;
 }
 

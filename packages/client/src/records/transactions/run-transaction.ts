@@ -98,7 +98,9 @@ export async function runTransaction<Result>(
   };
   const sleep = (delayMs: number) =>
     waiting<void>((finish) => [clock.setTimer(delayMs, finish), context.failOnClose(finish)]);
-  const nextTurn = () => new Promise<void>((resolve) => clock.defer(resolve));
+  // An update leaves no work unawaited. Without turns in between, the waiting updates fill one request.
+  const nextTurn = () =>
+    options[CHAINED] === undefined ? new Promise<void>((resolve) => clock.defer(resolve)) : Promise.resolve();
   const source = async () => KeySource.open(context, callOptions());
   let position: OwnPosition | undefined;
   const waitInQueue = (keys: readonly Uint8Array[]) =>
