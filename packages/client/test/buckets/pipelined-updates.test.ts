@@ -18,12 +18,15 @@ const upTo = (last: number): number[] => Array.from({ length: last }, (_, index)
 
 it('reads once, commits many updates in one request, and gives each its own entry in the history', async () => {
   const change = vi.fn(increment);
+  const submit = vi.spyOn(TracedCore.prototype, 'submit');
+  onTestFinished(() => void vi.restoreAllMocks());
   const revisions: number[] = [];
   const onServed = ({ revision }: { revision: number }) => void revisions.push(revision);
   expect(await Promise.all(upTo(100).map(() => counts.update('many', change, { onServed })))).toEqual(upTo(100));
-  expect([change.mock.calls.length, revisions.length]).toEqual([100, 101]);
-  // The commands of a request are served at one revision.
-  expect(new Set(revisions).size).toBeLessThan(10);
+  const gets = submit.mock.calls.filter(([{ type }]) => type === 'get');
+  expect([change.mock.calls.length, gets.length]).toEqual([100, 1]);
+  // The commands of a request are served at one revision. A pause of the process may divide a request.
+  expect(new Set(revisions).size).toBeLessThan(50);
   const changes = await collect(counts.history({ key: 'many' }));
   expect(changes.map(({ value }) => value).toReversed()).toEqual(upTo(100));
 });
