@@ -57,6 +57,27 @@ describe('the identity of a function', () => {
     };
     expect(identityOf(rootOf())).toBe(identityOf(rootOf()));
   });
+
+  it('ends a loop up to a member of the stand-in after a few rounds', () => {
+    const days: unknown[] = [];
+    identityOf(({ first, last }) => {
+      for (let day = first; day <= last; day += 1) days.push(day);
+    });
+    identityOf(({ nights }) => {
+      for (let night = 0; night < nights; night += 1) days.push(night);
+    });
+    expect(days.length).toBeLessThan(1000);
+  });
+
+  it('ends a loop that does not touch the stand-in', () => {
+    const lengthOf = () => (shift) => {
+      const [from, to] = [Number(shift.from), Number(shift.to)];
+      let hours = 0;
+      while ((from + hours) % 24 !== to) hours += 1;
+      return hours;
+    };
+    expect(identityOf(lengthOf())).toBe(identityOf(lengthOf()));
+  });
 });
 
 describe.each([1, 3] as const)('with %i partitions', (partitions) => {

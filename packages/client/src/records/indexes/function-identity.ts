@@ -7,12 +7,17 @@
  * the sample. A change of a helper or of a captured variable usually changes the sample and not the text.
  */
 import { hash } from 'node:crypto';
+import { callWithin } from '../../adapters/call-within.ts';
 
 const DIGEST_DIGITS = 12;
-/** Ends a function that follows the members of the stand-in for ever. */
+/** Ends a function that follows the members of the stand-in for ever, or counts up to one of them. */
 const STEPS_MAX = 256;
+/** Ends a loop that no longer touches the stand-in, and so takes no steps. */
+const SAMPLE_MS_MAX = 50;
 /** The depth of a set of tuples. */
 const DEPTH_MAX = 2;
+/** The sample of a function that throws or does not end. */
+const NO_RESULT = 'throws';
 
 type IndexFunction = (value: never) => unknown;
 
@@ -37,22 +42,30 @@ export function mayBeEqual(identity: string, other: string): boolean {
   return identity[0] !== other[0] || identity.startsWith(other.slice(0, 1 + DIGEST_DIGITS));
 }
 
+/** The first call may be late only because the process was paused, or had to load something. */
 function sampleOf(compute: IndexFunction): string {
+  const sample = () => resultForStandIn(compute);
+  return callWithin(SAMPLE_MS_MAX, sample) ?? callWithin(SAMPLE_MS_MAX, sample) ?? NO_RESULT;
+}
+
+function resultForStandIn(compute: IndexFunction): string {
   try {
     const result = compute(standIn('', { left: STEPS_MAX }) as never);
     // A promise is refused at the first record, and its rejection must not end the process.
     if (result instanceof Promise) result.catch(() => undefined);
     return textOf(result, 0);
   } catch {
-    return 'throws';
+    return NO_RESULT;
   }
 }
 
 /** A value that has every member and method. It reads as its path, or as a number that depends on the path. */
 function standIn(path: string, steps: { left: number }): unknown {
-  steps.left -= 1;
-  if (steps.left < 0) throw new RangeError('the sample takes too many steps');
-  const toPrimitive = (hint: string) => (hint === 'number' ? Number.parseInt(digestOf(path), 16) / 1000 : path);
+  takeStep(steps);
+  const toPrimitive = (hint: string) => {
+    takeStep(steps);
+    return hint === 'number' ? Number.parseInt(digestOf(path), 16) / 1000 : path;
+  };
   const iterate = () => [standIn(`${path}.0`, steps)].values();
   return new Proxy(() => undefined, {
     get(_, name) {
@@ -62,6 +75,11 @@ function standIn(path: string, steps: { left: number }): unknown {
     },
     apply: (_, __, given: unknown[]) => standIn(`${path}(${given.map((each) => textOf(each, 0)).join()})`, steps),
   });
+}
+
+function takeStep(steps: { left: number }): void {
+  steps.left -= 1;
+  if (steps.left < 0) throw new RangeError('the sample takes too many steps');
 }
 
 /** Leaves out the text of a callback, which a minifier changes. */
