@@ -7,6 +7,7 @@ const chaos = (load) => ({
 /** For a rule that matters only within a few milliseconds or in a rare state, which random runs seldom hit. */
 const scripted = (title) => ({ file: 'packages/server/test/core/state/coordination/indexes.test.ts', title });
 const swept = (title) => ({ file: 'packages/server/test/core/features/indexes/sweep.ci.test.ts', title });
+const moved = (title) => ({ file: 'packages/client/test/indexes/not-ready.test.ts', title });
 
 function mutant(name, wrong, test, ...edits) {
   const named = edits.map(([at, find, replace]) => ({ at, find, replace }));
@@ -169,5 +170,34 @@ export const indexBugs = [
     'RepairPlanner.plan',
     'this.#checks.push(unchanged(this.#fullKey, stored));',
     '',
+  ]),
+
+  // Scans in place of an index that is not ready.
+  mutant('scan-without-snapshot', 'A scan for a unique value reads no snapshot.', moved('cannot be claimed'), [
+    'ScanQueue.#showSnapshot',
+    'snapshot: true',
+    'snapshot: false',
+  ]),
+  mutant('scan-ignores-writes', 'A small bucket is never read again.', chaos('unready'), [
+    'ScanQueue.#run',
+    'await KeySource.use(context, { timeoutMs }, (source) => readIfQuiet(source, index.format))',
+    'await Array.fromAsync((await KeySource.open(context, { timeoutMs })).records(index.format))',
+  ]),
+  mutant('get-rereads-scanned-holder', 'A get reads the holder again that a scan has seen.', chaos('unready'), [
+    'LookUp.recordOf',
+    'seen !== undefined',
+    'false',
+  ]),
+
+  // Migrations.
+  mutant('migration-ignores-ledger', 'A batch of a migration does not check the ledger.', chaos('migrate'), [
+    'MigrationPass.#commitAtOnce',
+    '[this.#ledger.check()]',
+    '[]',
+  ]),
+  mutant('migration-repeats-step', 'A migration runs a step on a record that the step has passed.', chaos('migrate'), [
+    'MigrationPass.#writeOf',
+    '!this.#ledger.hasPassed(name, key)',
+    'true',
   ]),
 ];

@@ -4,6 +4,7 @@
  */
 import type { BucketEntry, KvorumError } from '../../../src/index.ts';
 import type { Answer, LookUp } from './look-ups.ts';
+import { faultsOfMigrations } from './migrations.ts';
 import type { Program } from './programs.ts';
 import type { Change, Period, Timeline } from './timeline.ts';
 import type { Content, IndexName, User } from './users.ts';
@@ -49,6 +50,7 @@ export class Guarantees {
         return this.#about(call, what, this.#faultOfWrite(call));
       }),
       ...KEYS.flatMap((key) => this.#unexplainedChanges(key)),
+      ...faultsOfMigrations(this.#timeline, this.#bucket, this.writes),
     ];
   }
 
@@ -73,6 +75,8 @@ export class Guarantees {
       const holders = this.#holders('email', lookUp.value!, call);
       const first = holders.find((key) => this.#isFirstHolder(key, call));
       if (first !== undefined && first !== found[0]?.key) return `${answer}, and not the first holder ${first}`;
+      if (found.length === 0 && lookUp.method === 'get' && this.#isAlwaysHeld(lookUp.value!, call))
+        return `${answer}, although some record had the address at every instant`;
       return found.length === 0 && holders.length > 0 ? `${answer}, and missed ${holders.join()}` : undefined;
     }
     const end = found.length === lookUp.options?.limit ? positions.at(-1) : undefined;
@@ -97,6 +101,26 @@ export class Guarantees {
     const { index, value: wanted } = call.lookUp;
     const matches = valuesOf(index, value).some((each) => wanted === undefined || each === wanted);
     return matches && this.#during(key, call).some((change) => change.version === version);
+  }
+
+  /** Follows the address through swaps, which give both of their records the same stamp. */
+  #isAlwaysHeld(email: string, period: Period): boolean {
+    const histories = KEYS.map((key) => this.#during(key, period));
+    const isHeldFrom = (changes: readonly Change[]): boolean => {
+      const loss = changes.find(({ content }) => emailOf(content) !== email);
+      if (loss === undefined) return true;
+      const stamp = stampOf(loss.content);
+      // A stamp that recurs belongs to a revert, an import or a migration.
+      const isSwap = ({ key, version }: Change): boolean =>
+        stamp !== undefined &&
+        this.#timeline.changesOf(key).find(({ content }) => stampOf(content) === stamp)?.version === version;
+      if (loss === changes[0] || !isSwap(loss)) return false;
+      return histories.some((others) => {
+        const gain = others.findIndex((change) => isSwap(change) && emailOf(change.content) === email);
+        return gain !== -1 && isHeldFrom(others.slice(gain));
+      });
+    };
+    return histories.some(isHeldFrom);
   }
 
   /** Whether the record got its e-mail address by a claim before the call, and has kept it since. */

@@ -1,7 +1,8 @@
 /** The mixes of writers. Each round has one, and two covering programs that look records up. */
+import { migrate } from './migrations.ts';
 import type { Kind } from './programs.ts';
 import type { Write } from './writes.ts';
-import { bucketWrites, damage, reindex, removals, revertPrefix } from './writes.ts';
+import { bucketWrites, damage, exportAndImport, put, reindex, removals, revert, revertPrefix, swap } from './writes.ts';
 
 export interface Load {
   readonly name: string;
@@ -13,12 +14,18 @@ export interface Load {
   readonly restores?: true;
   /** Whether an operator drops an index that is in use, beside the writers and the fault. */
   readonly rebuilds?: true;
+  /** Whether an import may delete a marker during a build, or bring back that of an unfinished one. */
+  readonly replacesMarkers?: true;
+  /** Whether the table of registrations is full, so that no index is ever ready. */
+  readonly lacksRoom?: true;
 }
 
 const covering = ['covering', bucketWrites] as const;
 /** `reindex` marks a record whose stale entry it deletes, so the covered load has none. */
 const reindexing = ['covering', [...bucketWrites, reindex]] as const;
 const plain = ['plain', [...bucketWrites, ...removals, revertPrefix]] as const;
+/** The check of migrations takes a stamp that recurs for the work of a step. */
+const migrating = [...bucketWrites.filter((write) => write !== revert), migrate, migrate, migrate];
 
 export const loads: readonly Load[] = [
   {
@@ -34,4 +41,24 @@ export const loads: readonly Load[] = [
   { name: 'damage', writers: [covering, covering, ['plain', [...bucketWrites, ...damage]]], destroysEntries: true },
   { name: 'restore', writers: [covering, ['knows-tags', bucketWrites], plain], destroysEntries: true, restores: true },
   { name: 'rebuild', writers: [covering, ['knows-tags', bucketWrites], plain], destroysEntries: true, rebuilds: true },
+  {
+    name: 'import',
+    writers: [covering, covering, ['plain', [put, exportAndImport]]],
+    destroysEntries: true,
+    replacesMarkers: true,
+  },
+  {
+    name: 'migrate',
+    writers: [
+      ['covering', migrating],
+      ['covering', migrating],
+      ['plain', migrating],
+    ],
+  },
+  {
+    name: 'unready',
+    writers: [covering, ['plain', [put, swap, swap]], ['plain', [swap]]],
+    destroysEntries: true,
+    lacksRoom: true,
+  },
 ];

@@ -12,6 +12,7 @@ import { inflict } from '../../../../../simulations/src/scenarios/chaos.ts';
 import type { RandomStream } from '../../../../../simulations/src/world/random-stream.ts';
 import type { KvorumError } from '../../../src/index.ts';
 import { collect } from '../../shared-cluster.ts';
+import { refuseRegistrations } from '../support.ts';
 import type { Call } from './guarantees.ts';
 import { Guarantees } from './guarantees.ts';
 import type { Load } from './loads.ts';
@@ -45,6 +46,8 @@ const EXPIRIES = [{}, {}, {}, { ttlMs: 100 }, { ttlMs: 300 }, { keepTtl: true }]
 /** The longest time that the cluster and the clients may take for their background work. */
 const REST_MS_MAX = 10_000;
 const STEP_MS = 100;
+/** How long a load without room runs in place of the build. */
+const UNREADY_MS = 4000;
 const ANSWERS_MIN = 30;
 
 export class Round {
@@ -82,7 +85,7 @@ export class Round {
       }),
       ...readers.map((reader) => this.#repeat(reader, 30, () => this.#lookUp(reader, drawLookUp(this.#random)))),
     ];
-    await this.#build();
+    await (this.#load.lacksRoom ? this.#passUnsteadily(UNREADY_MS) : this.#build());
     await this.#passUnsteadily(400);
     const rebuilt = this.#load.rebuilds && this.#write(this.#start('covering'), rebuild);
     await this.#strike();
@@ -91,7 +94,7 @@ export class Round {
     this.#isEnding = true;
     await this.#time.until(Promise.all([...loops, rebuilt]));
     if (backup) await this.#time.until(this.#restore(backup));
-    await this.#rest([readers[0]!, this.#start('covering')]);
+    if (!this.#load.lacksRoom) await this.#rest([readers[0]!, this.#start('covering')]);
     await this.#time.until(Promise.all(this.#programs.map(({ client }) => client.close())));
 
     const judged = this.#guarantees.lookUps.filter(({ error }) => !error).length;
@@ -158,6 +161,7 @@ export class Round {
       Promise.all(readers.flatMap((reader) => everyLookUp.map((lookUp) => this.#lookUp(reader, lookUp))));
     const leftovers = (): string[] => [
       ...(stored.isVerified() ? [] : ['an index is not verified']),
+      ...(this.#load.replacesMarkers || stored.isMarkedAsBuilt() ? [] : ['a marker does not say built']),
       ...(hasOpenTransactions(this.#run.world) ? ['a transaction is open'] : []),
       ...stored.backlog(),
       ...stored.staleEntries(),
@@ -173,8 +177,9 @@ export class Round {
 
   /** The indexes build themselves. In half of the rounds, a call of `reindex` competes with that. */
   async #build(): Promise<void> {
+    const call = this.#load.replacesMarkers ? { ...reindex, mayFailWith: ['conflict'] } : reindex;
     if (!this.#load.isCovered && this.#random.chance(0.5))
-      await this.#time.until(this.#write(this.#start('covering'), reindex));
+      await this.#time.until(this.#write(this.#start('covering'), call));
     for (let waitedMs = 0; waitedMs < REST_MS_MAX && !this.#stored.isVerified(); waitedMs += STEP_MS)
       await this.#passUnsteadily(STEP_MS);
     if (!this.#stored.isVerified()) this.#complaints.push('the indexes never got verified');
@@ -182,6 +187,7 @@ export class Round {
 
   #start(kind: Kind): Program {
     const program = new Program(this.#run.world, this.#time, kind, this.#load.name);
+    if (this.#load.lacksRoom) refuseRegistrations(program.client);
     this.#programs.push(program);
     return program;
   }

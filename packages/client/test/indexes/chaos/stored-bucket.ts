@@ -20,10 +20,15 @@ export class StoredBucket {
   isVerified(): boolean {
     return INDEX_NAMES.every(
       (index) =>
-        this.#textAt(this.#markerOf(index)) === 'built' &&
+        this.#textAt(this.#markerOf(index)) !== undefined &&
         this.#registrationsOf(index).filter(({ registration }) => registration.isVerified).length ===
           this.#shadow.partitions.length,
     );
+  }
+
+  /** Whether the markers let clients of 0.8 answer. */
+  isMarkedAsBuilt(): boolean {
+    return INDEX_NAMES.every((index) => this.#textAt(this.#markerOf(index)) === 'built');
   }
 
   /** In a verified index, every record has its entries or a mark. An intent excuses the keys that it has locked. */

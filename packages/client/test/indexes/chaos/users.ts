@@ -4,12 +4,13 @@ import { z } from 'zod';
 export const KEYS = ['u0', 'u1', 'u2', 'u3', 'u4', 'u5'];
 export const VALUES = { email: ['a', 'b', 'c', 'd', 'e'], team: ['blue', 'red'], tags: ['x', 'y', 'z'] };
 
-/** `stamp` names the call that wrote the record. */
+/** `stamp` names the call that wrote the record, and `steps` the migrations that have changed it since. */
 export const schema = z.object({
   email: z.string().nullable(),
   team: z.string(),
   tags: z.array(z.string()),
   stamp: z.number(),
+  steps: z.array(z.string()).optional(),
 });
 export type User = z.infer<typeof schema>;
 

@@ -57,6 +57,29 @@ export const putLeased: Write = {
   mayFailWith: ['lease-expired'],
 };
 
+export const swap: Write = {
+  name: 'swap',
+  changes: two,
+  run: ({ client, users, key, other, user: { stamp } }) =>
+    client.transaction(async (tx) => {
+      const view = tx.in(users);
+      const [a, b] = await Promise.all([view.get(key), view.get(other)]);
+      if (a === undefined || b === undefined) return;
+      view.put(key, { ...b.value, stamp }, { keepTtl: true });
+      view.put(other, { ...a.value, stamp }, { keepTtl: true });
+    }),
+};
+
+export const revert: Write = {
+  name: 'revert',
+  changes: one,
+  run: async ({ users, key }) => {
+    const past = (await collect(users.history({ key, limit: 3 }))).at(-1);
+    if (past !== undefined) await users.revert(key, past.version);
+  },
+  mayFailWith: ['conflict', 'not-in-history', 'invalid-value'],
+};
+
 /** Writes through a bucket, which cover the indexes that it declares. */
 export const bucketWrites: readonly Write[] = [
   put,
@@ -88,27 +111,8 @@ export const bucketWrites: readonly Write[] = [
     run: ({ client, users, key, other, user, expiry }) =>
       client.atomic().in(users).delete(other).put(key, user, expiry).commit(),
   },
-  {
-    name: 'swap',
-    changes: two,
-    run: ({ client, users, key, other, user: { stamp } }) =>
-      client.transaction(async (tx) => {
-        const view = tx.in(users);
-        const [a, b] = await Promise.all([view.get(key), view.get(other)]);
-        if (a === undefined || b === undefined) return;
-        view.put(key, { ...b.value, stamp }, { keepTtl: true });
-        view.put(other, { ...a.value, stamp }, { keepTtl: true });
-      }),
-  },
-  {
-    name: 'revert',
-    changes: one,
-    run: async ({ users, key }) => {
-      const past = (await collect(users.history({ key, limit: 3 }))).at(-1);
-      if (past !== undefined) await users.revert(key, past.version);
-    },
-    mayFailWith: ['conflict', 'not-in-history', 'invalid-value'],
-  },
+  swap,
+  revert,
 ];
 
 /** Removals that know no index. */
@@ -130,6 +134,26 @@ export const revertPrefix: Write = {
   run: ({ client, users, random }) =>
     client.revertPrefix(`${users.name}/`, { to: new Date(Date.now() - random.int(10, 300)) }),
   mayFailWith: ['conflict', 'not-in-history', 'bad-request'],
+};
+
+/**
+ * Exports the records, markers and entries, and imports them a little later as the command does: key by key, in no
+ * order. The import may overwrite, and may follow the deletion of all those keys.
+ */
+export const exportAndImport: Write = {
+  name: 'import',
+  changes: all,
+  run: async ({ client, users, random }) => {
+    const exported = await collect(client.scan({ prefix: users.name }));
+    await sleep(random.int(1, 200));
+    if (random.chance(0.2)) await client.deletePrefix(users.name);
+    const overwrites = random.chance(0.5);
+    const importKey = async ({ key, value }: (typeof exported)[number]): Promise<void> => {
+      await sleep(random.int(1, 30));
+      await (overwrites ? client.put(key, value) : client.cas(key, { expectedVersion: 0 }, value));
+    };
+    await Promise.all(exported.map(importKey));
+  },
 };
 
 export const reindex: Write = { name: 'reindex', changes: none, run: ({ users }) => users.reindex() };
