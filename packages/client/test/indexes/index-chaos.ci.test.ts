@@ -1,5 +1,5 @@
 /**
- * The first seeds of the index scenario. CI runs one with every other load. Each load gets two in turn for a release,
+ * The first seeds of the index scenario. CI runs one with every fourth load. Each load gets two in turn for a release,
  * and ten for the mutants.
  */
 import { inTurn, sampleOf, seedsUpTo } from '@kvorum/test-support/sample';
@@ -8,7 +8,7 @@ import { loads } from './chaos/loads.ts';
 import { runIndexChaos } from './chaos/scenario.ts';
 
 // The seeds of a load share one test, because a mutant names a single test.
-it.each(sampleOf(loads, 2).map((load) => [load.name, load] as const))(
+it.each(sampleOf(loads, 4).map((load) => [load.name, load] as const))(
   'indexes keep their invariants: %s',
   async (_, load) => {
     for (const seed of sampleOf(inTurn(seedsUpTo(10), 5), 10)) {

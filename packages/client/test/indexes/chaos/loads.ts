@@ -1,4 +1,4 @@
-/** The mixes of writers. Each round has one, and two covering programs that look records up. */
+/** The mixes of writers. Each round has one, and programs that look records up. */
 import { migrate } from './migrations.ts';
 import type { Kind } from './programs.ts';
 import type { Write } from './writes.ts';
@@ -7,6 +7,12 @@ import { bucketWrites, damage, exportAndImport, put, reindex, removals, revert, 
 export interface Load {
   readonly name: string;
   readonly writers: readonly (readonly [Kind, readonly Write[]])[];
+  /** Default: two covering programs. */
+  readonly readers?: readonly Kind[];
+  /** The copies of indexes that must be ready at the end, if the programs have several texts of a function. */
+  readonly copies?: number;
+  /** Whether every writer has a unique index of the addresses, so that they share none on which they agree. */
+  readonly claimsEmails?: true;
   /** Whether every put covers every index, so that no record may be marked or a duplicate. */
   readonly isCovered?: true;
   readonly destroysEntries?: true;
@@ -60,5 +66,19 @@ export const loads: readonly Load[] = [
     writers: [covering, ['plain', [put, swap, swap]], ['plain', [swap]]],
     destroysEntries: true,
     lacksRoom: true,
+  },
+  {
+    name: 'reworded',
+    writers: [covering, ['reworded', bucketWrites], plain],
+    readers: ['covering', 'reworded'],
+    copies: 3,
+  },
+  {
+    name: 'changed',
+    writers: [covering, ['changed', bucketWrites], ['branched', bucketWrites]],
+    readers: ['covering', 'changed', 'branched'],
+    copies: 7,
+    claimsEmails: true,
+    destroysEntries: true,
   },
 ];

@@ -39,8 +39,10 @@ export const everyLookUp: readonly LookUp[] = [
   ...INDEX_NAMES.flatMap((index) => VALUES[index].map((value): LookUp => ({ method: 'getAll', index, value }))),
 ];
 
-export async function answerOf({ client, users }: Program, lookUp: LookUp): Promise<Answer> {
-  const { method, value = '', options } = lookUp;
+export async function answerOf(program: Program, lookUp: LookUp): Promise<Answer> {
+  const { client, users } = program;
+  const { method, options } = lookUp;
+  const value = program.indexed(lookUp.index, lookUp.value ?? '');
   const index = users.index(lookUp.index);
   const query = { ...options, ...(lookUp.value !== undefined && { value }) };
   switch (method) {

@@ -5,7 +5,7 @@ import type { VirtualTime } from '@kvorum/test-support/core/virtual-time';
 import type { World } from '../../../../../simulations/src/world/world.ts';
 import type { Client, IndexedBucket } from '../../../src/index.ts';
 import { createClientOver } from '../../../src/index.ts';
-import type { User } from './users.ts';
+import type { IndexName, User } from './users.ts';
 import { indexes, schema } from './users.ts';
 
 const { email, team, tags } = indexes;
@@ -17,8 +17,27 @@ const DECLARED = {
   'knows-tags': { tags },
   'knows-email-and-team': { email, team },
   plain: undefined,
+  /** Equal functions in other texts. */
+  reworded: {
+    email: { unique: true, key: ({ email: address }: User) => address },
+    team: { key: ({ team: name }: User) => name },
+    tags: { keys: ({ tags: all }: User) => all },
+  },
+  /** Other functions. They keep the order of the values, and the addresses of `AGREED_EMAILS`. */
+  changed: {
+    email: { unique: true, key: (user: User) => user.email?.replace(/[de]/, '$&$&') },
+    team: { key: (user: User) => user.team.toUpperCase() },
+    tags: { keys: (user: User) => user.tags.map((tag) => tag.toUpperCase()) },
+  },
+  /** Another function, which only the stored entries tell from the first. */
+  branched: {
+    ...indexes,
+    team: { key: (user: User) => (typeof user.team === 'string' ? `${user.team}!` : user.team) },
+  },
 };
 export type Kind = keyof typeof DECLARED;
+
+export const AGREED_EMAILS = ['a', 'b', 'c'];
 
 /** No fault lasts this long, so every call has a known outcome. */
 const TIMEOUT_MS = 60_000;
@@ -55,6 +74,13 @@ export class Program {
 
   /** Whether guarantee 2 holds for its writes. */
   get knowsUniqueIndex(): boolean {
-    return this.kind === 'covering' || this.kind === 'knows-email';
+    return !['plain', 'knows-tags', 'knows-email-and-team'].includes(this.kind);
+  }
+
+  /** What its function makes of a record's value. The program must declare the index. */
+  indexed(name: IndexName, value: string): string {
+    const definition = (DECLARED[this.kind] as typeof indexes)[name];
+    const user = { email: value, team: value, tags: [value], stamp: 0 };
+    return ('key' in definition ? definition.key(user) : definition.keys(user)[0])!;
   }
 }

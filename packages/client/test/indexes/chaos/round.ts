@@ -19,7 +19,7 @@ import type { Load } from './loads.ts';
 import type { LookUp } from './look-ups.ts';
 import { answerOf, drawLookUp, everyLookUp } from './look-ups.ts';
 import type { Kind } from './programs.ts';
-import { Program } from './programs.ts';
+import { AGREED_EMAILS, Program } from './programs.ts';
 import type { Shadow } from './shadow.ts';
 import { StoredBucket } from './stored-bucket.ts';
 import type { User } from './users.ts';
@@ -76,7 +76,7 @@ export class Round {
 
   /** Returns the violations. */
   async play(): Promise<string[]> {
-    const readers = [this.#start('covering'), this.#start('covering')];
+    const readers = (this.#load.readers ?? ['covering', 'covering']).map((kind) => this.#start(kind));
     await this.#time.until(this.#fill());
     const loops = [
       ...this.#load.writers.map(([kind, writes]) => {
@@ -85,7 +85,9 @@ export class Round {
       }),
       ...readers.map((reader) => this.#repeat(reader, 30, () => this.#lookUp(reader, drawLookUp(this.#random)))),
     ];
-    await (this.#load.lacksRoom ? this.#passUnsteadily(UNREADY_MS) : this.#build());
+    const { lacksRoom } = this.#load;
+    if (lacksRoom) await this.#passUnsteadily(UNREADY_MS);
+    else await this.#build();
     await this.#passUnsteadily(400);
     const rebuilt = this.#load.rebuilds && this.#write(this.#start('covering'), rebuild);
     await this.#strike();
@@ -94,7 +96,7 @@ export class Round {
     this.#isEnding = true;
     await this.#time.until(Promise.all([...loops, rebuilt]));
     if (backup) await this.#time.until(this.#restore(backup));
-    if (!this.#load.lacksRoom) await this.#rest([readers[0]!, this.#start('covering')]);
+    if (!lacksRoom) await this.#rest([...readers.slice(1), this.#start('covering')]);
     await this.#time.until(Promise.all(this.#programs.map(({ client }) => client.close())));
 
     const judged = this.#guarantees.lookUps.filter(({ error }) => !error).length;
@@ -104,9 +106,9 @@ export class Round {
 
   /** Writes the first records. A first record builds its writer's indexes. */
   async #fill(): Promise<void> {
-    const { isCovered } = this.#load;
+    const { isCovered, claimsEmails } = this.#load;
     const kind = this.#random.pick(['covering', 'plain', 'knows-email-and-team'] as const);
-    const founder = this.#start(isCovered ? 'covering' : kind);
+    const founder = this.#start(isCovered || claimsEmails ? 'covering' : kind);
     for (const key of KEYS) await this.#write(founder, put, key);
     if (founder.kind === 'knows-email-and-team')
       await founder.run(() => forgetRegistrations(founder.client, founder.users));
@@ -116,7 +118,12 @@ export class Round {
   #checkState(): void {
     const { nowMs } = this.#run.world;
     if (this.#complaints.length > 0) return;
-    const found = [...this.#stored.uncoveredRecords(), ...(this.#load.isCovered ? this.#stored.unawareTraces() : [])];
+    const { isCovered, claimsEmails } = this.#load;
+    const found = [
+      ...this.#stored.uncoveredRecords(),
+      ...(isCovered ? this.#stored.unawareTraces() : []),
+      ...(claimsEmails ? this.#stored.duplicatesOf(AGREED_EMAILS) : []),
+    ];
     this.#complaints.push(...found.map((complaint) => `at ${nowMs} ms, ${complaint}`));
   }
 
@@ -157,12 +164,14 @@ export class Round {
   /** The sweep alone must clean up after covering writers. After others, look-ups must settle what they can. */
   async #rest(readers: readonly Program[]): Promise<void> {
     const stored = this.#stored;
+    const { copies } = this.#load;
     const lookUpAll = () =>
       Promise.all(readers.flatMap((reader) => everyLookUp.map((lookUp) => this.#lookUp(reader, lookUp))));
     const leftovers = (): string[] => [
       ...(stored.isVerified() ? [] : ['an index is not verified']),
       ...(this.#load.replacesMarkers || stored.isMarkedAsBuilt() ? [] : ['a marker does not say built']),
       ...(hasOpenTransactions(this.#run.world) ? ['a transaction is open'] : []),
+      ...(copies === undefined || stored.readyCopies === copies ? [] : [`${stored.readyCopies} copies are ready`]),
       ...stored.backlog(),
       ...stored.staleEntries(),
     ];

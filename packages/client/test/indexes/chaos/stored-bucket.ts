@@ -26,6 +26,14 @@ export class StoredBucket {
     );
   }
 
+  /** The number of registrations that every partition has verified. */
+  get readyCopies(): number {
+    const counts = this.#shadow.partitions.map(({ indexes }) =>
+      indexes.registrations.filter((each) => each.isVerified),
+    );
+    return Math.min(...counts.map(({ length }) => length));
+  }
+
   /** Whether the markers let clients of 0.8 answer. */
   isMarkedAsBuilt(): boolean {
     return INDEX_NAMES.every((index) => this.#textAt(this.#markerOf(index)) === 'built');
@@ -46,11 +54,15 @@ export class StoredBucket {
 
   /** The marks and duplicates, which covering writers never cause. */
   unawareTraces(): string[] {
-    const unlocked = KEYS.filter((key) => !this.#isLocked(this.#fullKey(key)));
     return [
       ...INDEX_NAMES.flatMap((index) => this.#markedIn(index).map((key) => `${key} has a mark in ${index}`)),
-      ...this.#duplicatesAmong(unlocked).map((key) => `${key} is a duplicate`),
+      ...this.duplicatesOf(VALUES.email),
     ];
+  }
+
+  duplicatesOf(emails: readonly string[]): string[] {
+    const unlocked = KEYS.filter((key) => !this.#isLocked(this.#fullKey(key)));
+    return this.#duplicatesAmong(unlocked, emails).map((key) => `${key} is a duplicate`);
   }
 
   /**
@@ -91,8 +103,8 @@ export class StoredBucket {
     });
   }
 
-  #duplicatesAmong(keys: readonly string[]): string[] {
-    return VALUES.email.flatMap((email) => {
+  #duplicatesAmong(keys: readonly string[], emails: readonly string[] = VALUES.email): string[] {
+    return emails.flatMap((email) => {
       const holders = keys.filter((key) => valuesOf('email', this.#contentOf(key)).includes(email));
       return holders.length > 1 ? holders : [];
     });
