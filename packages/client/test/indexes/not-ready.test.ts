@@ -6,6 +6,7 @@ import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'v
 import type { Client } from '../../src/index.ts';
 import { indexesOf } from '../../src/records/indexes/bucket-indexes.ts';
 import { lacksRoom } from '../../src/records/indexes/background-builds.ts';
+import { IndexBuild } from '../../src/records/indexes/index-build.ts';
 import { KeySource } from '../../src/records/indexes/key-source.ts';
 import { collect, refusal } from '../shared-cluster.ts';
 import { indexes, keysOf, refuseRegistrations, schema } from './support.ts';
@@ -124,6 +125,17 @@ describe('an index that is not ready', () => {
     expect(await client.count({ prefix: `${users.name}#` })).toBe(0);
     await users.put('ada', {});
     expect((await registrationOf(client, users)).states).toEqual(['verified']);
+  });
+
+  it("lets a bucket's first write succeed although the marker is deleted during its build", async () => {
+    const users = client.bucket(await existing({}), { indexes: { team: indexes.team } });
+    const { finish } = IndexBuild.prototype;
+    vi.spyOn(IndexBuild.prototype, 'finish').mockImplementationOnce(async function (this: IndexBuild, ...args) {
+      await client.deletePrefix(`${users.name}#index#`);
+      return finish.apply(this, args);
+    });
+    await users.put('ada', RECORDS.ada);
+    expect(await keysOf(users.index('team').getAll('x'))).toEqual(['ada']);
   });
 
   it('answers a get whose entry is right without a scan', async () => {

@@ -4,6 +4,7 @@
  *
  * State: the check for an empty bucket that is in flight, which the writers of a client share.
  */
+import { KvorumError } from '@kvorum/common';
 import { buildInBackground } from './background-builds.ts';
 import { chooseCopy } from './choose-copy.ts';
 import { IndexMemory } from './index-memory.ts';
@@ -23,8 +24,15 @@ const checks = new IndexMemory(
 /** It also reads the copy list again, and lists the function unless that needs a comparison. */
 export async function buildForWrite(source: KeySource, index: StoredIndex): Promise<void> {
   const { context } = source;
-  const isBuilt = await shareForWrite(source, index, checks.of(context, index), (own) => buildIfFirst(own, index));
+  const build = (own: KeySource) => buildIfFirst(own, index).catch(falseIfDropped);
+  const isBuilt = await shareForWrite(source, index, checks.of(context, index), build);
   if (!isBuilt) buildInBackground(context, index);
+}
+
+/** The write does not need the build, so it must not fail because somebody has dropped the index meanwhile. */
+function falseIfDropped(error: unknown): false {
+  if (error instanceof KvorumError && error.code === 'conflict') return false;
+  throw error;
 }
 
 /** The build is a whole run, which also finds what unaware writers have written before the registration. */
