@@ -13,8 +13,8 @@ import { badRequest, integerProblem, keylessProblem, keyValueProblem } from './d
 /** The registration of an index in one group. @internal */
 export interface IndexState {
   /**
-   * The revision since which the group has marked every uncovered write. A fence renews it. When it changes, a client
-   * forgets what it has settled in this group.
+   * The revision since which the group has marked every uncovered write. A fence renews it, and the loss of the marker
+   * raises it. When it changes, a client forgets what it has settled in this group.
    */
   readonly since: Version;
   /** Whether a complete build has run since then, so that every record has its entries or a mark. */

@@ -56,6 +56,8 @@ const RULE_SINCE = {
   withdrawnTokens: 9,
   /** A transaction can require that the previous command of its request has committed. */
   chainChecks: 9,
+  /** The loss of an index's marker changes the `since` of its registration. */
+  markerLossInterrupts: 9,
 } as const;
 
 /** A layout or an entry's header. One that names no version has version 1. */

@@ -116,7 +116,7 @@ export class Keyspace {
   /** Called once per entry, unless the group stays plain throughout it. */
   beginLogEntry({ header }: ApplyContext): void {
     this.restore.beginLogEntry(header);
-    this.#indexRules.beginLogEntry();
+    this.#indexRules.beginLogEntry(hasRule(header, 'markerLossInterrupts'));
   }
 
   get(key: Uint8Array): KeyRecord | undefined {

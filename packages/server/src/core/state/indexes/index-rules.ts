@@ -60,14 +60,16 @@ export class IndexRules {
   readonly #indexes: IndexTable;
   readonly #keys: Pick<KeyTable, 'get'>;
   #released = 0;
+  #markerLossInterrupts = false;
 
   constructor(indexes: IndexTable, keys: Pick<KeyTable, 'get'>) {
     this.#indexes = indexes;
     this.#keys = keys;
   }
 
-  beginLogEntry(): void {
+  beginLogEntry(markerLossInterrupts: boolean): void {
     this.#released = 0;
+    this.#markerLossInterrupts = markerLossInterrupts;
   }
 
   /** Leaves the marks of an intent's changes, whose client may have its reply before they are applied here. */
@@ -88,7 +90,8 @@ export class IndexRules {
         this.#indexes.mark(handover.index, handover.entry, handover.record);
     for (const change of changes) {
       if (change.type === 'record') released.push(...this.#changeRecord(change));
-      else if (change.type === 'marker') this.#indexes.setHasMarker(change.index, change.value !== undefined);
+      else if (change.type === 'marker')
+        this.#indexes.setHasMarker(change.index, change.value !== undefined, this.#markerLossInterrupts);
       else if (change.covered) this.#confirmEntry(change);
     }
     for (const operation of operations) released.push(...this.#operate(operation));

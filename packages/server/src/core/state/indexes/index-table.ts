@@ -119,9 +119,14 @@ export class IndexTable implements Table, IndexReader {
     for (const index of this.registrations) this.#registrations.update(index, { since: revision, isVerified: false });
   }
 
-  setHasMarker(index: RegisteredIndex, hasMarker: boolean): void {
+  /**
+   * The marker may return before the sweep ends the registration, and another function may then build the index. With
+   * `interrupts`, clients see that by a new `since`, which stays below all future revisions.
+   */
+  setHasMarker(index: RegisteredIndex, hasMarker: boolean, interrupts: boolean): void {
+    const since = this.#registrations.current(index).since + (interrupts ? 1 : 0);
     this.#changes += 1;
-    this.#registrations.update(index, hasMarker ? { hasMarker } : { hasMarker, isVerified: false });
+    this.#registrations.update(index, hasMarker ? { hasMarker } : { hasMarker, since, isVerified: false });
   }
 
   unregister(registration: Registration): void {

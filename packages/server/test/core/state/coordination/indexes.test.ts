@@ -326,6 +326,14 @@ describe('a registration', () => {
     ]);
   });
 
+  it.each([8, 9])('gets another since when its marker is deleted, from cluster version 9: %i', (clusterVersion) => {
+    const rig = registered();
+    rig.header = { ...VERSION_3, clusterVersion };
+    const { since } = stateOf(rig);
+    rig.runAll([remove(MAIL), put(MAIL, 'built'), register()]);
+    expect(stateOf(rig).since > since).toBe(clusterVersion === 9);
+  });
+
   it('ends unless it was renewed, and leaves no record behind', () => {
     const rig = withAnn();
     rig.runAll(names(600, 'users/').map((key) => put(key, '1')));
