@@ -8,6 +8,7 @@ import { z } from 'zod';
 import type { Bucket, MigrationStep } from '../../src/index.ts';
 import { bytes, DELETE, InvalidValueError, UniqueViolationError } from '../../src/index.ts';
 import { ledgerKeyOf } from '../../src/records/migrations/migration-ledger.ts';
+import { Settler } from '../../src/records/indexes/settler.ts';
 import { keysOf } from '../indexes/support.ts';
 import { collect, refusal, sharedCluster } from '../shared-cluster.ts';
 
@@ -197,6 +198,22 @@ describe('with indexes', () => {
     await users.migrate({ lower });
     expect(await entriesIn('unaware')).toHaveLength(2);
     expect(await keysOf(users.index('team').getAll('red'))).toEqual(['a', 'b']);
+  });
+
+  it('reads the marks of invalid records once, and refuses their unique values', async () => {
+    const old = Object.fromEntries(Array.from({ length: 8 }, (_, at) => [`u${at}`, { mail: `${at}` }]));
+    await filled(client.bucket('invalid'), { ...old, z: { email: '7' } });
+    const strict = z.object({ email: z.string(), isChecked: z.boolean() });
+    const users = client.bucket('invalid', { schema: strict, indexes: { email: indexes.email } });
+    using settle = vi.spyOn(Settler.prototype, 'settle');
+    const settled: number[] = [];
+    const step = (user) => ({ email: user.email ?? user.mail, isChecked: true });
+    const onProgress = () => settled.push(settle.mock.calls.length);
+    await expect(users.migrate({ step }, { onProgress })).rejects.toMatchObject({
+      code: 'unique-violation',
+      holder: 'z',
+    });
+    expect(settled[0]).toBe(0);
   });
 
   it('builds a unique index first, so that no batch scans the bucket', async () => {

@@ -21,6 +21,8 @@ const READS_AT_ONCE = 64;
 /** The leads prove nothing, so the caller reads each record that no scan has seen. */
 export type PossibleHolders = (entryKey: string) => Lead[];
 
+export type PrepareToAdd = typeof prepareToAdd;
+
 /** Prepares a write that adds these entries to an index. If the index is not ready, it starts the build. */
 export async function prepareToAdd(
   source: KeySource,
@@ -60,17 +62,21 @@ async function isReadyAtMarker(source: KeySource, index: StoredIndex): Promise<b
  * undefined if the index is not ready.
  */
 async function settle(lookUp: LookUp<unknown>, entryKeys: ReadonlySet<string>): Promise<Lead[] | undefined> {
-  const first = readEntries(lookUp, [...entryKeys]);
+  const read = () => readEntries((entryKey) => lookUp.entry(entryKey), [...entryKeys]);
+  const first = read();
   const isFirstValid = await lookUp.catchUpDuring(first);
   if (!lookUp.isReady) return undefined;
-  const entries = await (isFirstValid ? first : readEntries(lookUp, [...entryKeys]));
+  const entries = await (isFirstValid ? first : read());
   return [...entries, ...lookUp.takeCandidates()];
 }
 
-async function readEntries(lookUp: LookUp<unknown>, entryKeys: readonly string[]): Promise<Lead[]> {
+export async function readEntries(
+  read: (entryKey: string) => Promise<Lead | undefined>,
+  entryKeys: readonly string[],
+): Promise<Lead[]> {
   const entries: (Lead | undefined)[] = [];
   for (let start = 0; start < entryKeys.length; start += READS_AT_ONCE) {
-    const reads = entryKeys.slice(start, start + READS_AT_ONCE).map((entryKey) => lookUp.entry(entryKey));
+    const reads = entryKeys.slice(start, start + READS_AT_ONCE).map(read);
     entries.push(...(await Promise.all(reads)));
   }
   return entries.filter((entry) => entry !== undefined);

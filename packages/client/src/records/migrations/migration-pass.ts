@@ -21,6 +21,7 @@ import { batchesOf } from '../indexes/batches.ts';
 import type { BucketIndexes } from '../indexes/bucket-indexes.ts';
 import type { ScannedKey } from '../indexes/key-source.ts';
 import { KeySource } from '../indexes/key-source.ts';
+import { rememberingMarks } from '../indexes/marked-holders.ts';
 import type { Attempt } from '../transactions/attempt.ts';
 import type { Rewrite } from '../transactions/commit-rewrites.ts';
 import { commitRewrites } from '../transactions/commit-rewrites.ts';
@@ -60,6 +61,7 @@ interface Doubts {
 export class MigrationPass {
   readonly #migration: Migration;
   readonly #names: readonly string[];
+  readonly #prepareToAdd = rememberingMarks();
   #ledger: Ledger;
 
   constructor(migration: Migration, ledger: Ledger) {
@@ -119,7 +121,7 @@ export class MigrationPass {
     }
     const next = this.#ledger.advancedTo(position, this.#names);
     const plan = { checks: [this.#ledger.check()], operations: [next.put()] };
-    const rejection = await commitRewrites(source, plan, rewrites, indexes, doubts.lacksEntries);
+    const rejection = await commitRewrites(source, plan, rewrites, indexes, doubts.lacksEntries, this.#prepareToAdd);
     if (rejection === undefined) {
       this.#ledger = next;
       return effects;

@@ -12,6 +12,7 @@ import { keyBytes } from '../../calls/options/arguments.ts';
 import { atomicCommand } from '../../keys/writes/commit.ts';
 import type { BucketIndexes } from '../indexes/bucket-indexes.ts';
 import type { KeySource } from '../indexes/key-source.ts';
+import type { PrepareToAdd } from '../indexes/possible-holders.ts';
 import { commitWithEntries } from '../indexes/room-for-entries.ts';
 import type { CheckedRead } from './entry-moves.ts';
 import { withEntries } from './entry-writes.ts';
@@ -37,6 +38,7 @@ export async function commitRewrites(
   rewrites: readonly Rewrite[],
   indexes: BucketIndexes | undefined,
   putsAllEntries: boolean,
+  prepare: PrepareToAdd,
 ): Promise<Rejection | undefined> {
   const checks = [...plan.checks, ...rewrites.map(({ write, stored }) => versionCheck(write.key, stored))];
   const known = new Map<string, Promise<Versioned | undefined>>(
@@ -56,7 +58,7 @@ export async function commitRewrites(
   const records = indexes && rewrites.map(({ key, write }) => ({ indexes, key, writes: [write] }));
   const operations = [...plan.operations];
   const entryChecks: TransactionCheck[] = [];
-  for (const each of records === undefined ? writes : await withEntries(read, source, records, writes)) {
+  for (const each of records === undefined ? writes : await withEntries(read, source, records, writes, prepare)) {
     const keepsEntry = each.type === 'put' && each.covered === true && each.expiry.type === 'keep';
     if (keepsEntry && !putsAllEntries) entryChecks.push({ type: 'value', key: each.key, value: each.value });
     else operations.push(each);

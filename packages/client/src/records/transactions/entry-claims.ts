@@ -11,8 +11,7 @@
  */
 import type { CheckedRead, Move, RecordChange } from './entry-moves.ts';
 import { claimKeysOf } from '../indexes/entry-steps.ts';
-import type { PossibleHolders } from '../indexes/possible-holders.ts';
-import { prepareToAdd } from '../indexes/possible-holders.ts';
+import type { PossibleHolders, PrepareToAdd } from '../indexes/possible-holders.ts';
 import type { KeySource } from '../indexes/key-source.ts';
 import type { Lead } from '../indexes/lead.ts';
 import { UniqueViolationError } from '../indexes/unique-violation-error.ts';
@@ -49,7 +48,7 @@ export class EntryClaims {
   }
 
   /** Rejects with a `UniqueViolationError` if a record takes a value that another one has. */
-  async assign(): Promise<Assignment[]> {
+  async assign(prepareToAdd: PrepareToAdd): Promise<Assignment[]> {
     const moves = [...this.#moves.values()];
     // A record that keeps its value comes before one that wants it.
     for (const { change, from, to } of moves)

@@ -20,6 +20,8 @@ import type { BucketIndexes } from '../indexes/bucket-indexes.ts';
 import type { KeySource } from '../indexes/key-source.ts';
 import { placeForWrite } from '../indexes/placed-index.ts';
 import { hasMoved } from '../indexes/placements.ts';
+import type { PrepareToAdd } from '../indexes/possible-holders.ts';
+import { prepareToAdd } from '../indexes/possible-holders.ts';
 
 /**
  * Returns all operations of the transaction, with the given ones at their positions. `source` serves the reads that
@@ -30,13 +32,14 @@ export async function withEntries(
   source: KeySource,
   records: readonly WrittenRecord[],
   operations: readonly TransactionOperation[],
+  prepare: PrepareToAdd = prepareToAdd,
 ): Promise<TransactionOperation[]> {
   const changes = await Promise.all((await placeAll(source, records)).map((record) => readChange(read, record)));
-  const claims = movesByIndex(changes).map((moves) => new EntryClaims(read, source, moves).assign());
+  const claims = movesByIndex(changes).map((moves) => new EntryClaims(read, source, moves).assign(prepare));
   const all = (await Promise.all(claims)).flat();
   const indexes = new Set(all.map(({ index }) => index));
   if ([...indexes].some((index) => hasMoved(source.context, index)))
-    return withEntries(read, source, records, operations);
+    return withEntries(read, source, records, operations, prepare);
   const assignments = all.filter(({ index }) => index.placement.isOwn);
   const entryWrites = await Promise.all(assignments.map((assignment) => entryWritesOf(read, source, assignment)));
   const covering = assignments.filter(({ change }) => canCover(change.key));
