@@ -5,8 +5,10 @@ import { startTestCluster } from '@kvorum/testing';
 import { eventually } from '@kvorum/test-support/indexes';
 import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Client } from '../../src/index.ts';
-import { identityOfFunction, mayBeEqual } from '../../src/records/indexes/function-identity.ts';
+import { indexesOf } from '../../src/records/indexes/bucket-indexes.ts';
+import { identityOf, mayHaveIdentity } from '../../src/records/indexes/function-identity.ts';
 import { KeySource } from '../../src/records/indexes/key-source.ts';
+import { readPlacement } from '../../src/records/indexes/placements.ts';
 import { collect, refusal } from '../shared-cluster.ts';
 import { entriesOf, keysOf } from './support.ts';
 
@@ -24,10 +26,12 @@ const lowerCase = (user) => user.email.toLowerCase();
 /** These have the sample of `exact`, so only the entries tell them apart. */
 const lowerCaseText = (user) => (typeof user.email === 'string' ? user.email.toLowerCase() : user.email);
 const unlessGuest = (user) => (user.role === 'guest' ? undefined : user.email);
+const daysLater = (days: number) => (own: Client) =>
+  vi.spyOn(own.context().clock, 'wallMs').mockReturnValue(Date.now() + days * DAY_MS);
 let count = 0;
 
 describe('the identity of a function', () => {
-  const identityOf = (compute) => identityOfFunction(compute, compute);
+  const mayBeEqual = (a, b) => mayHaveIdentity({ key: a }, identityOf({ key: b }));
   const by = (field: string) => (record) => record[field];
 
   it.each([
@@ -36,17 +40,18 @@ describe('the identity of a function', () => {
     [(post) => post.tags.map((tag) => tag.trim()), (p) => p.tags.map((t) => t.trim())],
     [(user) => `${user.team}:${user.name}`, (user) => user.team + ':' + user.name],
   ])('leaves open whether %s equals %s', (a, b) => {
-    expect([identityOf(a) === identityOf(b), mayBeEqual(identityOf(a), identityOf(b))]).toEqual([false, true]);
+    expect([identityOf({ key: a }) === identityOf({ key: b }), mayBeEqual(a, b)]).toEqual([false, true]);
   });
 
   it.each([
     [exact, lowerCase],
     [by('email'), by('name')],
+    [(user) => (user.deleted ? undefined : exact(user)), (user) => (user.deleted ? undefined : lowerCase(user))],
     [(order) => order.total * 100, (order) => order.total * 10],
     [(user) => user.name.slice(0, 1), (user) => user.name.slice(0, 2)],
     [(order) => [order.status, order.at], (order) => [order.at, order.status]],
   ])('tells %s from %s', (a, b) => {
-    expect(mayBeEqual(identityOf(a), identityOf(b))).toBe(false);
+    expect([mayBeEqual(a, b), mayHaveIdentity({ key: a, version: 1 }, identityOf({ key: b }))]).toEqual([false, false]);
   });
 
   it('is the same for each closure of one function, also if that never ends for the stand-in', () => {
@@ -55,16 +60,20 @@ describe('the identity of a function', () => {
       while (root.parent) root = root.parent;
       return root.name;
     };
-    expect(identityOf(rootOf())).toBe(identityOf(rootOf()));
+    expect(identityOf({ key: rootOf() })).toBe(identityOf({ key: rootOf() }));
   });
 
   it('ends a loop up to a member of the stand-in after a few rounds', () => {
     const days: unknown[] = [];
-    identityOf(({ first, last }) => {
-      for (let day = first; day <= last; day += 1) days.push(day);
+    identityOf({
+      key: ({ first, last }) => {
+        for (let day = first; day <= last; day += 1) days.push(day);
+      },
     });
-    identityOf(({ nights }) => {
-      for (let night = 0; night < nights; night += 1) days.push(night);
+    identityOf({
+      key: ({ nights }) => {
+        for (let night = 0; night < nights; night += 1) days.push(night);
+      },
     });
     expect(days.length).toBeLessThan(1000);
   });
@@ -73,10 +82,10 @@ describe('the identity of a function', () => {
     const lengthOf = () => (shift) => {
       const [from, to] = [Number(shift.from), Number(shift.to)];
       let hours = 0;
-      while ((from + hours) % 24 !== to) hours += 1;
+      while ((from + hours) % 24 !== to + 24) hours += 1;
       return hours;
     };
-    expect(identityOf(lengthOf())).toBe(identityOf(lengthOf()));
+    expect(identityOf({ key: lengthOf() })).toBe(identityOf({ key: lengthOf() }));
   });
 });
 
@@ -241,8 +250,7 @@ describe.each([1, 3] as const)('with %i partitions', (partitions) => {
     const name = await existing();
     if (isInherited) await client.delete(listKey(name));
     await (await program(name, lowerCase)).reindex();
-    const later = (own: Client) => vi.spyOn(own.context().clock, 'wallMs').mockReturnValue(Date.now() + 8 * DAY_MS);
-    const users = await program(name, lowerCase, undefined, later);
+    const users = await program(name, lowerCase, undefined, daysLater(8));
     await users.index('email').get('ada@x');
     await eventually(async () => {
       const { copies } = JSON.parse((await client.get(listKey(name)))!.text);
@@ -250,6 +258,36 @@ describe.each([1, 3] as const)('with %i partitions', (partitions) => {
       expect(await entriesOf(client, name)).toHaveLength(entries);
     });
   });
+
+  it('the daily report finds entries that another function has added to a shared copy', async () => {
+    const older = await program(await existing(), exact);
+    await older.delete('ada');
+    await (await program(older.name, lowerCaseText)).reindex();
+    await older.put('cy', { email: 'Cy@x' });
+    const newer = await program(older.name, lowerCaseText, undefined, daysLater(2));
+    await eventually(async () => expect((await newer.index('email').get('cy@x'))?.key).toBe('cy'));
+  });
+
+  it('a ninth function replaces the copy that was used least recently', async () => {
+    const name = await existing(0);
+    for (let version = 1; version <= 8; version += 1) await (await program(name, exact, version)).reindex();
+    expect(await functionsPerCopy(name)).toHaveLength(8);
+    expect(await client.count({ prefix: `${name}#index#uemail,` })).toBe(0);
+  });
+
+  it.runIf(partitions === 1)(
+    'a large index of release 0.8 answers at once, unless its first records differ',
+    async () => {
+      const older = await program(await existing(), exact);
+      await Promise.all(Array.from({ length: 1000 }, (_, n) => older.put(`u${n}`, { email: `u${n}` })));
+      const placementOf = async (key) => {
+        await client.delete(listKey(older.name));
+        const [index] = indexesOf(await program(older.name, key)).all;
+        return (await readPlacement(await KeySource.open(client.context(), {}), index)).placement;
+      };
+      expect([(await placementOf(minified)).isOwn, (await placementOf(lowerCase)).isOwn]).toEqual([true, false]);
+    },
+  );
 
   describe('a tuple with an absent part', () => {
     const indexes = { age: { key: (member) => [member.team, member.age] } };

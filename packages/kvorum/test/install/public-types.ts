@@ -47,13 +47,19 @@ export async function indexesInferTheirTypes(client: Client): Promise<void> {
   const schema = z.object({ email: z.string().optional(), born: z.string().transform((day) => new Date(day)) });
   const users = client.bucket('users', {
     schema,
-    indexes: { email: { unique: true, key: (user) => user.email }, born: { key: (user) => [user.born, user.email] } },
+    indexes: {
+      email: { unique: true, key: (user) => user.email, version: 2 },
+      born: { key: (user) => [user.born, user.email] },
+    },
   });
   const plain: Bucket<z.output<typeof schema>, z.input<typeof schema>> = users;
   await plain.create('ada', { born: '1815-12-10' });
   typeOf((await users.index('email').get('a'))?.value).is<z.output<typeof schema> | undefined>(true);
   typeOf((await users.raw.index('email').get('a'))?.value).is<z.input<typeof schema> | undefined>(true);
   await users.index('born').getAll([new Date(), 'a']);
+  await users.index('born').getAll([new Date(), null]);
+  // @ts-expect-error No record lacks the first part.
+  await users.index('born').getAll([null, 'a']);
   users.index('born').scan({ prefix: [new Date()], to: [new Date(), 'b'] });
   await client.transaction((tx) => tx.in(users).index('email').get('a'));
   const page = await users.index('email').page({ value: 'a', cursor: null });

@@ -121,8 +121,8 @@ async function attemptBuild(source: KeySource, index: StoredIndex): Promise<Outc
 }
 
 function outcomeOfError(error: unknown): Outcome {
-  const code = error instanceof KvorumError ? error.code : undefined;
+  if (!(error instanceof KvorumError)) return 'refused';
   // The index may have been dropped, so only another use builds it again.
-  if (code === 'conflict') return 'done';
-  return code === 'forbidden' || code === 'too-large' ? 'refused' : 'again';
+  if (error.code === 'conflict') return 'done';
+  return error.retryable || error.outcome === 'unknown' ? 'again' : 'refused';
 }

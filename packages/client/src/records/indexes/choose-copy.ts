@@ -4,17 +4,17 @@
  * 1. The copy that lists it, unless that copy has been verified under another registration since.
  * 2. A verified copy whose entries agree with the function, and that lists no function known to differ.
  * 3. An unverified copy that lists no function known to differ. If another client is building it, the function waits.
- * 4. A new copy.
+ * 4. A new copy. If the list is full, it replaces the copy that was used least recently.
  *
  * Stateless. Invariant: only a copy's listed functions write its entries, apart from the claims of entry-claims.ts.
  */
 import type { Version } from '@kvorum/common';
+import { KvorumError } from '@kvorum/common';
 import { readStored } from './commit-plans.ts';
 import { EntryComparison } from './compare-entries.ts';
 import type { Copy } from './copy-list.ts';
 import { COPIES_MAX, CopyList } from './copy-list.ts';
-import { storedCopyIds } from './drop-index.ts';
-import { mayBeEqual } from './function-identity.ts';
+import { dropListed, storedCopyIds } from './drop-index.ts';
 import { IndexBuild } from './index-build.ts';
 import { copyMarker, drawCopyId } from './index-keys.ts';
 import type { KeySource } from './key-source.ts';
@@ -29,21 +29,18 @@ const BUILD_SILENCE_MS = 3 * BUILD_REPORT_MS + 1000;
 
 /**
  * A comparison reads the whole bucket, so a write waits for none. `always` also compares a copy that lists the function
- * among others.
+ * among others, which `if-needed` does once a day.
  */
 export type Comparing = 'never' | 'if-needed' | 'always';
 
-/** `wait` stands for another client's build, or for a comparison that the caller has ruled out. */
-export type Obstacle = 'wait' | 'no-room';
-
 type Choice = Pick<Copy, 'id' | 'since'> & { readonly isVerified: boolean };
 
-/** Returns the index in the chosen copy. */
+/** Returns the index in the chosen copy. `wait` stands for another client's build, or for work that a write avoids. */
 export async function chooseCopy(
   source: KeySource,
   index: StoredIndex,
   comparing: Comparing,
-): Promise<StoredIndex | Obstacle> {
+): Promise<StoredIndex | 'wait'> {
   const { context } = source;
   for (;;) {
     let list = await CopyList.read(source, index);
@@ -52,7 +49,8 @@ export async function chooseCopy(
     const { own } = list;
     const isShared = own !== undefined && (own.functions.length > 1 || own.isInherited === true);
     const since = own && (await verifiedSince(source, index, own));
-    if (comparing === 'always' && isShared && since !== undefined && !(await agrees(source, index, own, since))) {
+    const isDue = comparing === 'always' || (comparing === 'if-needed' && list.needsReport);
+    if (isDue && isShared && since !== undefined && !(await agrees(source, index, own, since))) {
       await list.vacating(own.id).store();
       continue;
     }
@@ -60,7 +58,11 @@ export async function chooseCopy(
       own !== undefined && (since === undefined || since === own.since)
         ? { ...own, isVerified: since !== undefined }
         : await chooseAnew(source, index, list, comparing);
-    if (typeof choice === 'string') {
+    if (choice === 'full') {
+      await dropListed(source, index, [list.leastUsed as Copy]);
+      continue;
+    }
+    if (choice === 'wait') {
       // A waiting writer must claim its values in the copies that others have added meanwhile.
       if (knownPlacement(context, index, Infinity) === undefined) remember(context, index, list);
       return choice;
@@ -93,13 +95,13 @@ async function chooseAnew(
   index: StoredIndex,
   list: CopyList,
   comparing: Comparing,
-): Promise<Choice | Obstacle> {
+): Promise<Choice | 'wait' | 'full'> {
   let idle: Copy | undefined;
   let mustWait = false;
   for (const copy of list.copies.toReversed()) {
     const since = await verifiedSince(source, index, copy);
     const isOutdated = since !== undefined && since !== copy.since;
-    if (!isOutdated && !copy.functions.every((each) => mayBeEqual(each, index.identity))) continue;
+    if (copy.isMixed || (!isOutdated && !index.mayEqual(copy.functions))) continue;
     if (since === undefined) {
       if (copy.functions.length > 0 && Math.abs(list.ageMs(copy)) < BUILD_SILENCE_MS) mustWait = true;
       else idle ??= copy;
@@ -107,7 +109,7 @@ async function chooseAnew(
     else if (await agrees(source, index, copy, since)) return { id: copy.id, since, isVerified: true };
   }
   if (mustWait) return 'wait';
-  if (idle === undefined && list.copies.length >= COPIES_MAX) return 'no-room';
+  if (idle === undefined && list.copies.length >= COPIES_MAX) return comparing === 'never' ? 'wait' : 'full';
   const id = idle?.id ?? (list.copies.length === 0 ? '' : drawCopyId(source.context.random));
   return { id, isVerified: false };
 }
@@ -125,12 +127,21 @@ async function agrees(source: KeySource, index: StoredIndex, copy: Copy, since: 
   if (earlier?.since === since) return earlier.agrees;
   const placed = index.at({ marker: copyMarker(index.firstMarker, copy.id), isOwn: true, since, otherMarkers: [] });
   const comparison = new EntryComparison(source, placed, copy.isInherited === true);
-  const result = await comparison.agrees();
-  if (result && comparison.hasAbsentParts) {
-    const build = await IndexBuild.begin(source, placed, await readStored(source, placed.marker));
+  const isEqual = (await comparison.agrees()) && (!comparison.hasAbsentParts || (await addAbsentParts(source, placed)));
+  known.comparisons.set(copy.id, { since, agrees: isEqual });
+  if (isEqual) known.isInDoubt = false;
+  else known.placement = undefined;
+  return isEqual;
+}
+
+/** Adds the entries that release 0.8 leaves out. Returns false if the client may not write them. */
+async function addAbsentParts(source: KeySource, index: StoredIndex): Promise<boolean> {
+  try {
+    const build = await IndexBuild.begin(source, index, await readStored(source, index.marker));
     if (build !== undefined) await runBuilds(source, [build]);
+    return build !== undefined;
+  } catch (error) {
+    if (error instanceof KvorumError && error.code === 'forbidden') return false;
+    throw error;
   }
-  known.comparisons.set(copy.id, { since, agrees: result });
-  if (result) known.isInDoubt = false;
-  return result;
 }

@@ -24,6 +24,7 @@ import type { States } from './unsettled-records.ts';
 import { readMarkedSince } from './unsettled-records.ts';
 
 const READS_AT_ONCE = 64;
+const SPOT_CHECKS = 2 * READS_AT_ONCE;
 /** Beyond this backlog, a copy of its own costs a function no more than settling would. */
 const MARKED_MAX = 100_000;
 
@@ -61,6 +62,12 @@ export class EntryComparison {
         while (suspects.length > 0) if (await this.#anyDiffers(suspects.splice(0, READS_AT_ONCE))) return false;
       }
     return true;
+  }
+
+  /** Compares only the entries that the first records need. */
+  async agreesAtStart(): Promise<boolean> {
+    const first = await this.#needed().next();
+    return !(await this.#anyDiffers(first.value?.slice(0, SPOT_CHECKS) ?? []));
   }
 
   async *#needed(): AsyncGenerator<Entry[], void, undefined> {

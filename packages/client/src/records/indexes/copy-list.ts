@@ -36,6 +36,8 @@ export interface Copy {
   readonly usedAtMs: number;
   /** Set if the first copy is older than the list. Programs that report nothing may then use it. */
   readonly isInherited?: true | undefined;
+  /** Set if the copy has had the values of several functions. Some of their clients may still write it. */
+  readonly isMixed?: true | undefined;
 }
 
 export class CopyList {
@@ -65,6 +67,11 @@ export class CopyList {
   /** The copies of other functions that nobody has used for a week. */
   get unused(): Copy[] {
     return this.copies.filter((copy) => copy !== this.own && !copy.isInherited && this.ageMs(copy) > UNUSED_MS_MAX);
+  }
+
+  /** The copy that makes room if the list is full. */
+  get leastUsed(): Copy | undefined {
+    return this.copies.filter(({ isInherited }) => !isInherited).sort((a, b) => a.usedAtMs - b.usedAtMs)[0];
   }
 
   /** Whether the function should list itself, or report that it still uses its copy. */
@@ -100,9 +107,9 @@ export class CopyList {
     return this.#with([...others.filter((copy) => copy !== old), listed]);
   }
 
-  /** Takes all functions off a copy that has the values of several. */
+  /** Takes all functions off a copy for good. */
   vacating(id: string): CopyList {
-    return this.#with(this.copies.map((copy) => (copy.id === id ? { ...copy, functions: [] } : copy)));
+    return this.#with(this.copies.map((copy) => (copy.id === id ? { ...copy, functions: [], isMixed: true } : copy)));
   }
 
   without(ids: readonly string[]): CopyList {

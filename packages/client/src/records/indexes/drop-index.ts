@@ -6,6 +6,7 @@ import { atomicCommand } from '../../keys/writes/commit.ts';
 import { batchesOf } from './batches.ts';
 import type { BucketIndexes } from './bucket-indexes.ts';
 import { unchanged } from './commit-plans.ts';
+import type { Copy } from './copy-list.ts';
 import { CopyList } from './copy-list.ts';
 import { HIGHEST } from './index-encoding.ts';
 import { copyIdIn, copyListKey, copyMarker, furtherCopiesPrefix } from './index-keys.ts';
@@ -39,7 +40,11 @@ export async function dropUndeclared(
 }
 
 export async function dropUnused(source: KeySource, index: StoredIndex): Promise<void> {
-  const ids = (await CopyList.read(source, index)).unused.map(({ id }) => id);
+  await dropListed(source, index, (await CopyList.read(source, index)).unused);
+}
+
+export async function dropListed(source: KeySource, index: StoredIndex, copies: readonly Copy[]): Promise<void> {
+  const ids = copies.map(({ id }) => id);
   await dropCopies(source, index.firstMarker, ids);
   await unlist(source, index, ids);
 }

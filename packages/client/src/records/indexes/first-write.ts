@@ -39,7 +39,7 @@ function falseIfDropped(error: unknown): false {
 async function buildIfFirst(source: KeySource, declared: StoredIndex): Promise<boolean> {
   const { placement } = await readPlacement(source, declared);
   const index = placement.isOwn ? declared.at(placement) : await chooseCopy(source, declared, 'never');
-  if (typeof index === 'string') return false;
+  if (index === 'wait') return false;
   if (saysBuilt(await source.get(index.marker)) || (await hasMoreRecordsThan(0, source, index))) return false;
   const build = await beginOwnBuild(source, index, 'never');
   if (build === 'no-room') await markAsBuilt(source, index, await writeMarker(source, index));

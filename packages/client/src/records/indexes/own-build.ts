@@ -1,6 +1,6 @@
 /** Builds the copy of an index that belongs to the caller's function. Stateless. */
 import { realTimers } from '../../adapters/system-clock.ts';
-import type { Comparing, Obstacle } from './choose-copy.ts';
+import type { Comparing } from './choose-copy.ts';
 import { BUILD_REPORT_MS, chooseCopy, reportBuild } from './choose-copy.ts';
 import { IndexBuild } from './index-build.ts';
 import type { KeySource } from './key-source.ts';
@@ -14,9 +14,9 @@ export async function beginOwnBuild(
   source: KeySource,
   declared: StoredIndex,
   comparing: Comparing,
-): Promise<IndexBuild | Obstacle> {
+): Promise<IndexBuild | 'wait' | 'no-room'> {
   const index = await chooseCopy(source, declared, comparing);
-  if (typeof index === 'string') return index;
+  if (index === 'wait') return index;
   const build = await IndexBuild.begin(source, index, await writeMarker(source, index));
   if (build === undefined) return 'no-room';
   return build.since === index.placement.since || (await reportBuild(source, index, build.since)) ? build : 'wait';

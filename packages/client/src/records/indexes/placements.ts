@@ -7,9 +7,9 @@
 import type { Version } from '@kvorum/common';
 import type { ClientContext } from '../../calls/context.ts';
 import { readStored } from './commit-plans.ts';
+import { EntryComparison } from './compare-entries.ts';
 import type { Copy } from './copy-list.ts';
 import { CopyList } from './copy-list.ts';
-import { mayBeEqual } from './function-identity.ts';
 import { copyMarker } from './index-keys.ts';
 import { IndexMemory } from './index-memory.ts';
 import type { KeySource } from './key-source.ts';
@@ -93,7 +93,7 @@ export function remember(
   const agreeing = list.copies.find(({ id }) => known.comparisons.get(id)?.agrees === true);
   const compared = agreeing && { id: agreeing.id, since: known.comparisons.get(agreeing.id)?.since };
   const own = known.isInDoubt ? undefined : (compared ?? list.own ?? trusted);
-  const similar = list.copies.findLast(({ functions }) => functions.every((each) => mayBeEqual(each, index.identity)));
+  const similar = list.copies.findLast(({ functions }) => index.mayEqual(functions));
   const id = (own ?? similar ?? list.copies.at(-1))?.id ?? '';
   const others = list.copies.filter((copy) => copy.id !== own?.id);
   known.readAtMs = context.clock.monotonicMs();
@@ -117,10 +117,12 @@ export function doubt(context: ClientContext, index: StoredIndex): boolean {
   return true;
 }
 
-/** A large index of release 0.8 answers until it has been compared, so that the upgrade makes no look-up time out. */
+/** A large index of release 0.8 answers if its first records agree, so that the upgrade makes no look-up time out. */
 async function inheritedCopy(source: KeySource, index: StoredIndex): Promise<Pick<Copy, 'id' | 'since'> | undefined> {
   if (memory.of(source.context, index).comparisons.has('')) return undefined;
   if (!(await hasMoreRecordsThan(SCANNED_RECORDS_MAX, source, index))) return undefined;
   const state = await readHomeState(source, index.firstMarker);
-  return state?.isVerified === true ? { id: '', since: state.since } : undefined;
+  if (state?.isVerified !== true) return undefined;
+  const first = index.at({ marker: index.firstMarker, isOwn: false, since: undefined, otherMarkers: [] });
+  return (await new EntryComparison(source, first, true).agreesAtStart()) ? { id: '', since: state.since } : undefined;
 }

@@ -15,7 +15,7 @@ import { RoundedIntegerError } from '../buckets/codecs.ts';
 import { InvalidValueError } from '../buckets/invalid-value-error.ts';
 import { textDecoder } from '../../calls/boundary/results.ts';
 import { badRequest, describe } from '../../calls/options/arguments.ts';
-import { identityOfFunction, identityOfVersion } from './function-identity.ts';
+import { identityOf, mayHaveIdentity } from './function-identity.ts';
 import { encodeText, encodeValue, hasAbsentPart, shortened } from './index-encoding.ts';
 import type { IndexKeys } from './index-keys.ts';
 import type { IndexDefinitions } from './indexes.ts';
@@ -91,10 +91,13 @@ export class StoredIndex<Output = unknown> {
 
   /** Names the function. */
   get identity(): string {
-    const { version, key, keys } = this.#definition;
-    this.#identity ??=
-      version === undefined ? identityOfFunction(keys ?? key, this.#compute) : identityOfVersion(version);
+    this.#identity ??= identityOf(this.#definition);
     return this.#identity;
+  }
+
+  /** False if one of these functions is known to differ from this one. */
+  mayEqual(identities: readonly string[]): boolean {
+    return identities.every((identity) => mayHaveIdentity(this.#definition, identity));
   }
 
   /** Names the index and the function. */
