@@ -135,6 +135,16 @@ describe.each([1, 3] as const)('with %i partitions', (partitions) => {
     expect(after.map(({ version }) => version)).toEqual(before.map(({ version }) => version));
   });
 
+  it('look-ups that start together do not each call the function for every record', async () => {
+    const [LOOK_UPS, RECORDS] = [40, 30];
+    const older = await program(await existing(), exact);
+    await Promise.all(Array.from({ length: RECORDS }, (_, at) => older.put(`user${at}`, { email: `${at}@x` })));
+    const key = vi.fn(lowerCase);
+    const users = await program(older.name, key);
+    await Promise.all(Array.from({ length: LOOK_UPS }, (_, at) => users.index('email').get(`nobody${at}`)));
+    expect(key.mock.calls.length).toBeLessThan((LOOK_UPS * RECORDS) / 2);
+  });
+
   it('two texts that start together share one copy', async () => {
     const name = await existing();
     const texts = [lowerCase, ({ email }) => email.toLowerCase()];

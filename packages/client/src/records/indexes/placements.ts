@@ -4,6 +4,7 @@
  * State, per client and function: the placement that the copy list gave last, and what the client has found out itself.
  * A placement may be outdated, so look-ups and writes compare its `since` with what the servers report.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Version } from '@kvorum/common';
 import type { ClientContext } from '../../calls/context.ts';
 import { readStored } from './commit-plans.ts';
@@ -97,12 +98,14 @@ export function remember(
   const id = (own ?? similar ?? list.copies.at(-1))?.id ?? '';
   const others = list.copies.filter((copy) => copy.id !== own?.id);
   known.readAtMs = context.clock.monotonicMs();
-  known.placement = {
+  const placement = {
     marker: copyMarker(index.firstMarker, id),
     isOwn: own !== undefined,
     since: own?.since,
     otherMarkers: others.map((copy) => copyMarker(index.firstMarker, copy.id)),
   };
+  // Calls share their work on a record only if they have the same placement object.
+  if (!isDeepStrictEqual(placement, known.placement)) known.placement = placement;
 }
 
 /** Stops trusting the function's copy. Returns false if the client has done so recently. */
