@@ -99,9 +99,10 @@ async function chooseAnew(
   let idle: Copy | undefined;
   let mustWait = false;
   for (const copy of list.copies.toReversed()) {
+    // An import may have replaced the list that named a further copy's function, whose clients still write it.
+    const isOwnerUnknown = copy.id !== '' && copy.functions.length === 0;
+    if (copy.isMixed || isOwnerUnknown || !index.mayEqual(copy.functions)) continue;
     const since = await verifiedSince(source, index, copy);
-    const isOutdated = since !== undefined && since !== copy.since;
-    if (copy.isMixed || (!isOutdated && !index.mayEqual(copy.functions))) continue;
     if (since === undefined) {
       if (copy.functions.length > 0 && Math.abs(list.ageMs(copy)) < BUILD_SILENCE_MS) mustWait = true;
       else idle ??= copy;

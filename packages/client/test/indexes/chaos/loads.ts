@@ -13,6 +13,8 @@ export interface Load {
   readonly copies?: number;
   /** Whether every writer has a unique index of the addresses, so that they share none on which they agree. */
   readonly claimsEmails?: true;
+  /** Whether any function may get the first copy of an index, whose stored keys then cannot be checked. */
+  readonly mixesCopies?: true;
   /** Whether every put covers every index, so that no record may be marked or a duplicate. */
   readonly isCovered?: true;
   readonly destroysEntries?: true;
@@ -80,5 +82,17 @@ export const loads: readonly Load[] = [
     copies: 7,
     claimsEmails: true,
     destroysEntries: true,
+  },
+  {
+    name: 'mixed',
+    writers: [
+      ['reworded', bucketWrites],
+      ['changed', bucketWrites],
+      ['plain', [put, exportAndImport]],
+    ],
+    readers: ['covering', 'changed'],
+    destroysEntries: true,
+    replacesMarkers: true,
+    mixesCopies: true,
   },
 ];

@@ -23,7 +23,7 @@ import { AGREED_EMAILS, Program } from './programs.ts';
 import type { Shadow } from './shadow.ts';
 import { StoredBucket } from './stored-bucket.ts';
 import type { User } from './users.ts';
-import { KEYS, VALUES } from './users.ts';
+import { INDEX_NAMES, KEYS, VALUES } from './users.ts';
 import type { Write } from './writes.ts';
 import { put, rebuild, reindex } from './writes.ts';
 
@@ -46,8 +46,9 @@ const EXPIRIES = [{}, {}, {}, { ttlMs: 100 }, { ttlMs: 300 }, { keepTtl: true }]
 /** The longest time that the cluster and the clients may take for their background work. */
 const REST_MS_MAX = 10_000;
 const STEP_MS = 100;
-/** How long a load without room runs in place of the build. */
+/** How long a load runs in place of the build, if the round cannot wait for that. */
 const UNREADY_MS = 4000;
+const MIXED_MS = 1000;
 const ANSWERS_MIN = 30;
 
 export class Round {
@@ -85,8 +86,8 @@ export class Round {
       }),
       ...readers.map((reader) => this.#repeat(reader, 30, () => this.#lookUp(reader, drawLookUp(this.#random)))),
     ];
-    const { lacksRoom } = this.#load;
-    if (lacksRoom) await this.#passUnsteadily(UNREADY_MS);
+    const { lacksRoom, mixesCopies } = this.#load;
+    if (lacksRoom || mixesCopies) await this.#passUnsteadily(lacksRoom ? UNREADY_MS : MIXED_MS);
     else await this.#build();
     await this.#passUnsteadily(400);
     const rebuilt = this.#load.rebuilds && this.#write(this.#start('covering'), rebuild);
@@ -118,9 +119,9 @@ export class Round {
   #checkState(): void {
     const { nowMs } = this.#run.world;
     if (this.#complaints.length > 0) return;
-    const { isCovered, claimsEmails } = this.#load;
+    const { isCovered, claimsEmails, mixesCopies } = this.#load;
     const found = [
-      ...this.#stored.uncoveredRecords(),
+      ...(mixesCopies ? [] : this.#stored.uncoveredRecords()),
       ...(isCovered ? this.#stored.unawareTraces() : []),
       ...(claimsEmails ? this.#stored.duplicatesOf(AGREED_EMAILS) : []),
     ];
@@ -164,16 +165,17 @@ export class Round {
   /** The sweep alone must clean up after covering writers. After others, look-ups must settle what they can. */
   async #rest(readers: readonly Program[]): Promise<void> {
     const stored = this.#stored;
-    const { copies } = this.#load;
+    const { copies, mixesCopies } = this.#load;
     const lookUpAll = () =>
       Promise.all(readers.flatMap((reader) => everyLookUp.map((lookUp) => this.#lookUp(reader, lookUp))));
     const leftovers = (): string[] => [
-      ...(stored.isVerified() ? [] : ['an index is not verified']),
+      ...((mixesCopies ? stored.readyCopies >= 2 * INDEX_NAMES.length : stored.isVerified())
+        ? []
+        : ['an index is not verified']),
       ...(this.#load.replacesMarkers || stored.isMarkedAsBuilt() ? [] : ['a marker does not say built']),
       ...(hasOpenTransactions(this.#run.world) ? ['a transaction is open'] : []),
       ...(copies === undefined || stored.readyCopies === copies ? [] : [`${stored.readyCopies} copies are ready`]),
-      ...stored.backlog(),
-      ...stored.staleEntries(),
+      ...(mixesCopies ? [] : [...stored.backlog(), ...stored.staleEntries()]),
     ];
     for (let pauseMs = STEP_MS; pauseMs < REST_MS_MAX && leftovers().length > 0; pauseMs *= 2) {
       if (!this.#load.isCovered) await this.#time.until(lookUpAll());
