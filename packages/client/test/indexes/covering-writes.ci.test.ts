@@ -3,6 +3,8 @@ import { groupOfKey } from '@kvorum/common';
 import { describe, expect, it, vi } from 'vitest';
 import type { Client } from '../../src/index.ts';
 import { createIdempotencyKey } from '../../src/index.ts';
+import { indexesOf } from '../../src/records/indexes/bucket-indexes.ts';
+import { placeForWrite } from '../../src/records/indexes/placed-index.ts';
 import { collect, refusal, sharedCluster } from '../shared-cluster.ts';
 import { entriesOf, indexes, keysOf, refuseRegistrations } from './support.ts';
 import { Partition } from '../../src/partitions/partition.ts';
@@ -175,6 +177,7 @@ describe('a bucket in several partitions', () => {
 
     await using claimant = await cluster.connect();
     const context = claimant.context();
+    await placeForWrite(context, indexesOf(claimant.bucket(name, options)), {});
     const submit = context.submit.bind(context);
     const early: Promise<unknown>[] = [];
     let passes = 0;
@@ -247,12 +250,13 @@ describe('a bucket in several partitions', () => {
 describe('a put in a bucket within one partition', () => {
   const newBucket = () => client.bucket(`{b${(count += 1)}}`, { indexes });
 
-  it('is one request, once a new client has read the copy lists, and replaces the old entries', async () => {
+  it('is one request, once a new client has checked the indexes, and replaces the old entries', async () => {
     const { name } = newBucket();
     await client.bucket(name, { indexes }).put('ada', user('a'));
     await using fresh = await cluster.connect();
     const users = fresh.bucket(name, { indexes });
-    expect(await requestsOf(fresh, () => users.put('ada', user('b')))).toEqual(['get', 'get', 'atomic']);
+    const first = await requestsOf(fresh, () => users.put('ada', user('b')));
+    expect(first).toEqual(['get', 'get', 'index-marks', 'scan', 'get', 'atomic']);
     expect(await requestsOf(fresh, () => users.put('ada', user('b')))).toEqual(['atomic']);
     expect(await requestsOf(fresh, () => users.create('ben', user('a'), { ttlMs: HOUR_MS }))).toEqual(['atomic']);
     expect(await keysOf(users.index('email').scan())).toEqual(['ben', 'ada']);

@@ -12,10 +12,12 @@ import { outsideAttempts } from '../../calls/boundary/enclosing-attempts.ts';
 import type { ClientContext } from '../../calls/context.ts';
 import type { CallOptions } from '../../calls/key-value.ts';
 import { dropUnused } from './drop-index.ts';
+import { knowledgeOf } from './function-knowledge.ts';
 import { KeySource } from './key-source.ts';
 import { hasMoreRecordsThan } from './markers.ts';
 import { beginOwnBuild, runOwnBuilds } from './own-build.ts';
-import { knowledgeOf, readPlacement } from './placements.ts';
+import { readPlacement } from './placements.ts';
+import { claimRepair } from './right-to-repair.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 /** A further index has to wait for a later use. */
@@ -110,8 +112,7 @@ async function attemptBuild(source: KeySource, index: StoredIndex): Promise<Outc
   // A look-up in a bucket that does not exist must not take room, or keep a cluster from being empty for a restore.
   if (!isStored && !(await hasMoreRecordsThan(0, source, index))) return 'done';
   const known = knowledgeOf(source.context, index);
-  const { isInDoubt } = known;
-  if (isInDoubt) known.comparisons.clear();
+  const isInDoubt = known.isInDoubt && (await claimRepair(source, index));
   const build = await beginOwnBuild(source, index, isInDoubt ? 'always' : 'if-needed');
   if (build !== 'wait') await dropUnused(source, index);
   if (typeof build === 'string') return build === 'wait' ? 'again' : build;

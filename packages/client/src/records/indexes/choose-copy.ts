@@ -15,10 +15,11 @@ import { EntryComparison } from './compare-entries.ts';
 import type { Copy } from './copy-list.ts';
 import { COPIES_MAX, CopyList } from './copy-list.ts';
 import { dropListed, storedCopyIds } from './drop-index.ts';
+import { knowledgeOf } from './function-knowledge.ts';
 import { IndexBuild } from './index-build.ts';
 import { copyMarker, drawCopyId } from './index-keys.ts';
 import type { KeySource } from './key-source.ts';
-import { knowledgeOf, knownPlacement, remember } from './placements.ts';
+import { knownPlacement, remember } from './placements.ts';
 import { isVerified, readRegistration, sinceAtHome } from './registration.ts';
 import { runBuilds } from './run-builds.ts';
 import type { StoredIndex } from './stored-index.ts';
@@ -51,7 +52,7 @@ export async function chooseCopy(
     const since = own && (await verifiedSince(source, index, own));
     const isDue = comparing === 'always' || (comparing === 'if-needed' && list.needsReport);
     if (isDue && isShared && since !== undefined && !(await agrees(source, index, own, since))) {
-      await list.vacating(own.id).store();
+      await list.changing(own.id, { functions: [], isMixed: true }).store();
       continue;
     }
     const choice =
@@ -70,7 +71,12 @@ export async function chooseCopy(
     const isListed = choice.id === own?.id && choice.since === own.since && choice.isVerified && !list.needsReport;
     const next = isListed ? list : list.listing(choice.id, choice.since);
     if (!isListed && !(await next.store())) continue;
-    knowledgeOf(context, index).comparisons.clear();
+    const known = knowledgeOf(context, index);
+    known.comparisons.clear();
+    if (choice.id !== own?.id) {
+      known.spotCheck ??= 'done';
+      known.repairs = undefined;
+    }
     remember(context, index, next);
     const marker = copyMarker(index.firstMarker, choice.id);
     return index.at({ marker, isOwn: true, since: choice.since, otherMarkers: [] });

@@ -17,14 +17,14 @@ import { batchesOf } from './batches.ts';
 import { readStored, unchanged } from './commit-plans.ts';
 import { EntryDifferences } from './entry-differences.ts';
 import { hasAbsentPart } from './index-encoding.ts';
-import type { KeySource } from './key-source.ts';
+import type { KeySource, ScannedKey } from './key-source.ts';
 import { scanEntries } from './stale-entries.ts';
 import type { StoredIndex } from './stored-index.ts';
 import type { States } from './unsettled-records.ts';
 import { readMarkedSince } from './unsettled-records.ts';
 
 const READS_AT_ONCE = 64;
-const SPOT_CHECKS = 2 * READS_AT_ONCE;
+const SPOT_CHECKS = 16;
 /** Beyond this backlog, a copy of its own costs a function no more than settling would. */
 const MARKED_MAX = 100_000;
 
@@ -64,25 +64,34 @@ export class EntryComparison {
     return true;
   }
 
-  /** Compares only the entries that the first records need. */
+  /** Looks only for the entries that the first few records need. */
   async agreesAtStart(): Promise<boolean> {
-    const first = await this.#needed().next();
-    return !(await this.#anyDiffers(first.value?.slice(0, SPOT_CHECKS) ?? []));
+    const records: ScannedKey[] = [];
+    for await (const stored of this.#source.records(this.#index.format, 'values', SPOT_CHECKS))
+      if (records.push(stored) === SPOT_CHECKS) break;
+    const entries = (await this.#entriesOf(records)).slice(0, READS_AT_ONCE);
+    const areStored = await Promise.all(entries.map((entry) => this.#isStored(entry)));
+    const suspects = entries.filter((_, at) => !areStored[at]);
+    return suspects.length === 0 || !(await this.#anyDiffers(suspects));
   }
 
   async *#needed(): AsyncGenerator<Entry[], void, undefined> {
-    const index = this.#index;
-    for await (const records of batchesOf(this.#source.records(index.format))) {
-      const entries: Entry[] = [];
-      for (const stored of records) {
-        const key = index.format.shortKey(stored.key);
-        for (const entryKey of (await index.positionsOfStored(key, stored)).keys()) entries.push({ entryKey, key });
-      }
-      const comparable = entries.filter((entry) => this.#isComparable(entry));
-      this.hasAbsentParts ||= comparable.length < entries.length;
-      yield comparable;
+    for await (const records of batchesOf(this.#source.records(this.#index.format))) {
+      yield await this.#entriesOf(records);
       await timeSlice();
     }
+  }
+
+  async #entriesOf(records: readonly ScannedKey[]): Promise<Entry[]> {
+    const index = this.#index;
+    const entries: Entry[] = [];
+    for (const stored of records) {
+      const key = index.format.shortKey(stored.key);
+      for (const entryKey of (await index.positionsOfStored(key, stored)).keys()) entries.push({ entryKey, key });
+    }
+    const comparable = entries.filter((entry) => this.#isComparable(entry));
+    this.hasAbsentParts ||= comparable.length < entries.length;
+    return comparable;
   }
 
   async *#stored(): AsyncGenerator<Entry[], void, undefined> {
@@ -111,10 +120,14 @@ export class EntryComparison {
     if (record === undefined || this.#marked.has(key)) return false;
     const located = await this.#index.locate(key, record);
     if (located instanceof InvalidValueError) return false;
-    const entry = await readStored(this.#source, entryKey);
-    const isStored = entry !== undefined && this.#index.holderIn(entry.value) === key;
+    const isStored = await this.#isStored({ entryKey, key });
     if (located?.positions.has(entryKey) !== true) return isStored && this.#isListed(entryKey, key, record);
     return !isStored && (await this.#readRecord(key))?.version === record.version;
+  }
+
+  async #isStored({ entryKey, key }: Entry): Promise<boolean> {
+    const entry = await readStored(this.#source, entryKey);
+    return entry !== undefined && this.#index.holderIn(entry.value) === key;
   }
 
   /** An entry that has left its record's list only awaits the sweep. */

@@ -12,6 +12,7 @@ import { encodeUtf8 } from '@kvorum/common';
 import { casResult, textDecoder } from '../../calls/boundary/results.ts';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import { readStored } from './commit-plans.ts';
+import { knowledgeOf } from './function-knowledge.ts';
 import { copyListKey, isCopyId } from './index-keys.ts';
 import type { KeySource } from './key-source.ts';
 import type { StoredIndex } from './stored-index.ts';
@@ -38,6 +39,8 @@ export interface Copy {
   readonly isInherited?: true | undefined;
   /** Set if the copy has had the values of several functions. Some of their clients may still write it. */
   readonly isMixed?: true | undefined;
+  /** How often a client has replaced entries that were computed under its own identity. */
+  readonly repairs?: number | undefined;
 }
 
 export class CopyList {
@@ -61,7 +64,7 @@ export class CopyList {
 
   /** The copy that lists the function of the index. */
   get own(): Copy | undefined {
-    return this.copies.find(({ functions }) => functions.includes(this.#index.identity));
+    return this.copies.find(({ functions }) => functions.includes(this.#identity));
   }
 
   /** The copies of other functions that nobody has used for a week. */
@@ -93,7 +96,7 @@ export class CopyList {
 
   /** Lists the function in this copy. The copy keeps its other functions if they were listed for this registration. */
   listing(id: string, since: Version | undefined): CopyList {
-    const { identity } = this.#index;
+    const identity = this.#identity;
     const others = this.copies.map((copy) => ({ ...copy, functions: copy.functions.filter((it) => it !== identity) }));
     const old = others.find((copy) => copy.id === id);
     const peers = since !== undefined && old?.since === since ? old.functions : [];
@@ -107,9 +110,8 @@ export class CopyList {
     return this.#with([...others.filter((copy) => copy !== old), listed]);
   }
 
-  /** Takes all functions off a copy for good. */
-  vacating(id: string): CopyList {
-    return this.#with(this.copies.map((copy) => (copy.id === id ? { ...copy, functions: [], isMixed: true } : copy)));
+  changing(id: string, changes: Partial<Copy>): CopyList {
+    return this.#with(this.copies.map((copy) => (copy.id === id ? { ...copy, ...changes } : copy)));
   }
 
   without(ids: readonly string[]): CopyList {
@@ -125,6 +127,10 @@ export class CopyList {
     const command = { type: 'cas-version', key, expectedVersion: this.#version, next } as const;
     const { reply, group } = await context.submit(command, options);
     return casResult(reply, context.servedBy(reply, group, options)).applied;
+  }
+
+  get #identity(): string {
+    return knowledgeOf(this.#source.context, this.#index).alias ?? this.#index.identity;
   }
 
   #with(copies: readonly Copy[]): CopyList {
@@ -152,7 +158,7 @@ function copiesIn(stored: Versioned, ownHome: string): Copy[] {
 }
 
 function isCopy(given: unknown): given is Copy {
-  const { id, functions, since = 0, usedAtMs } = Object(given) as Record<string, unknown>;
+  const { id, functions, since = 0, repairs = 0, usedAtMs } = Object(given) as Record<string, unknown>;
   const hasFunctions = Array.isArray(functions) && functions.every((each) => typeof each === 'string');
-  return isCopyId(id) && hasFunctions && Number.isSafeInteger(since) && typeof usedAtMs === 'number';
+  return isCopyId(id) && hasFunctions && [since, repairs, usedAtMs].every((each) => Number.isFinite(each));
 }

@@ -26,7 +26,8 @@ export function identityOf(definition: Identified): string {
 
 /** False if the versions or the samples differ. Otherwise only the stored entries can tell. */
 export function mayHaveIdentity(definition: Identified, identity: string): boolean {
-  if (identity.startsWith(OF_VERSION)) return definition.version === undefined || identityOf(definition) === identity;
+  if (identity.startsWith(OF_VERSION))
+    return definition.version === undefined || identity.startsWith(identityOf(definition));
   return identityOfFunction(definition).startsWith(identity.slice(0, 1 + DIGEST_DIGITS));
 }
 

@@ -12,6 +12,7 @@ import { KeySource } from './key-source.ts';
 import { knownPlacement, readPlacement } from './placements.ts';
 import type { Shared } from './shared-work.ts';
 import { shareForWrite, startShared } from './shared-work.ts';
+import { spotCheck } from './spot-check.ts';
 import type { Placement, StoredIndex } from './stored-index.ts';
 
 /** After this time, a use of an index reads its copy list again, in the background. */
@@ -32,7 +33,10 @@ export async function placeForLookUp<Output>(
   const options = { signal, timeoutMs, level, fallback };
   const placement =
     usablePlacement(context, index) ?? (await KeySource.use(context, options, (source) => refresh(source, index)));
-  return index.at(placement);
+  const checking = spotCheck(context, index.at(placement), options);
+  if (checking === undefined) return index.at(placement);
+  await checking;
+  return placeForLookUp(context, index, options);
 }
 
 export async function placeForWrite(
@@ -47,7 +51,11 @@ export async function placeForWrite(
     ? known
     : await Promise.all(indexes.all.map(async (index, at) => known[at] ?? read(index)));
   const { format, keys } = indexes;
-  return { format, keys, all: indexes.all.map((index, at) => index.at(placements[at] as Placement)) };
+  const all = indexes.all.map((index, at) => index.at(placements[at] as Placement));
+  const checks = all.flatMap((index) => (index.isUnique ? (spotCheck(context, index, options) ?? []) : []));
+  if (checks.length === 0) return { format, keys, all };
+  await Promise.all(checks);
+  return placeForWrite(context, indexes, options);
 }
 
 function usablePlacement(context: ClientContext, index: StoredIndex): Placement | undefined {

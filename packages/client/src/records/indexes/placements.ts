@@ -1,7 +1,6 @@
 /**
- * Tells a call which copy of an index its function uses.
+ * Tells a call which copy of an index its function uses. Its state is in function-knowledge.ts.
  *
- * State, per client and function: the placement that the copy list gave last, and what the client has found out itself.
  * A placement may be outdated, so look-ups and writes compare its `since` with what the servers report.
  */
 import { isDeepStrictEqual } from 'node:util';
@@ -11,47 +10,26 @@ import { readStored } from './commit-plans.ts';
 import { EntryComparison } from './compare-entries.ts';
 import type { Copy } from './copy-list.ts';
 import { CopyList } from './copy-list.ts';
+import { knowledgeOf } from './function-knowledge.ts';
 import { copyMarker } from './index-keys.ts';
-import { IndexMemory } from './index-memory.ts';
 import type { KeySource } from './key-source.ts';
 import { hasMoreRecordsThan } from './markers.ts';
 import { readHomeState } from './registration.ts';
 import type { Placement, StoredIndex } from './stored-index.ts';
 
-/** How long a client ignores further signs of a wrong entry after it has checked the index. */
-const DOUBT_PAUSE_MS = 10 * 60_000;
 /** The size up to which look-ups scan a bucket rather than trust the unchecked index of release 0.8. */
 const SCANNED_RECORDS_MAX = 1000;
 
-export interface Knowledge {
-  placement?: Placement | undefined;
-  readAtMs: number;
-  /** The comparisons with copies that the list does not reflect, by id. A client that may not write keeps them. */
-  readonly comparisons: Map<string, { readonly since: Version; readonly agrees: boolean }>;
-  /** Whether a look-up has met an entry that another function has computed. The client scans until it has checked. */
-  isInDoubt: boolean;
-  doubtedAtMs: number;
-}
-
-const memory = new IndexMemory(
-  (): Knowledge => ({ readAtMs: 0, comparisons: new Map(), isInDoubt: false, doubtedAtMs: -Infinity }),
-  (index) => index.declaration,
-);
-
-export function knowledgeOf(context: ClientContext, index: StoredIndex): Knowledge {
-  return memory.of(context, index);
-}
-
 /** Undefined unless the function had a copy when the client last read the list, and that is recent enough. */
 export function knownPlacement(context: ClientContext, index: StoredIndex, ageMsMax: number): Placement | undefined {
-  const { placement, readAtMs } = memory.of(context, index);
+  const { placement, readAtMs } = knowledgeOf(context, index);
   return placement?.isOwn === true && context.clock.monotonicMs() - readAtMs < ageMsMax ? placement : undefined;
 }
 
 /** Whether the client has learned since that a write must cover or claim other copies. */
 export function hasMoved(context: ClientContext, index: StoredIndex): boolean {
   const before = index.placement;
-  const { marker, isOwn, otherMarkers } = memory.of(context, index).placement ?? before;
+  const { marker, isOwn, otherMarkers } = knowledgeOf(context, index).placement ?? before;
   return isOwn !== before.isOwn || marker !== before.marker || otherMarkers.length > before.otherMarkers.length;
 }
 
@@ -66,7 +44,7 @@ export async function readPlacement(
   const isUpgraded = stored.copies.length === 0 && (await readStored(source, index.firstMarker)) !== undefined;
   const list = isUpgraded ? stored.including(['']) : stored;
   const trusted = isUpgraded ? await inheritedCopy(source, index) : undefined;
-  const known = memory.of(context, index);
+  const known = knowledgeOf(context, index);
   // A slow read must not replace what the client has learned meanwhile.
   if (known.placement === undefined || known.readAtMs <= startMs) {
     remember(context, index, list, trusted);
@@ -90,7 +68,7 @@ export function remember(
   list: CopyList,
   trusted?: Pick<Copy, 'id' | 'since'>,
 ): void {
-  const known = memory.of(context, index);
+  const known = knowledgeOf(context, index);
   const agreeing = list.copies.find(({ id }) => known.comparisons.get(id)?.agrees === true);
   const compared = agreeing && { id: agreeing.id, since: known.comparisons.get(agreeing.id)?.since };
   const own = known.isInDoubt ? undefined : (compared ?? list.own ?? trusted);
@@ -98,6 +76,7 @@ export function remember(
   const id = (own ?? similar ?? list.copies.at(-1))?.id ?? '';
   const others = list.copies.filter((copy) => copy.id !== own?.id);
   known.readAtMs = context.clock.monotonicMs();
+  if (list.own !== undefined) known.repairs ??= list.own.repairs ?? 0;
   const placement = {
     marker: copyMarker(index.firstMarker, id),
     isOwn: own !== undefined,
@@ -108,21 +87,9 @@ export function remember(
   if (!isDeepStrictEqual(placement, known.placement)) known.placement = placement;
 }
 
-/** Stops trusting the function's copy. Returns false if the client has done so recently. */
-export function doubt(context: ClientContext, index: StoredIndex): boolean {
-  const known = memory.of(context, index);
-  const nowMs = context.clock.monotonicMs();
-  if (nowMs - known.doubtedAtMs < DOUBT_PAUSE_MS) return false;
-  known.doubtedAtMs = nowMs;
-  known.isInDoubt = true;
-  known.placement = undefined;
-  known.comparisons.clear();
-  return true;
-}
-
 /** A large index of release 0.8 answers if its first records agree, so that the upgrade makes no look-up time out. */
 async function inheritedCopy(source: KeySource, index: StoredIndex): Promise<Pick<Copy, 'id' | 'since'> | undefined> {
-  if (memory.of(source.context, index).comparisons.has('')) return undefined;
+  if (knowledgeOf(source.context, index).comparisons.has('')) return undefined;
   if (!(await hasMoreRecordsThan(SCANNED_RECORDS_MAX, source, index))) return undefined;
   const state = await readHomeState(source, index.firstMarker);
   if (state?.isVerified !== true) return undefined;

@@ -7,13 +7,14 @@ import { badArgument, checkOptions } from '../../calls/options/arguments.ts';
 import { AGAIN } from '../../core/steps/retry.ts';
 import type { BucketIndexes } from './bucket-indexes.ts';
 import { dropUndeclared } from './drop-index.ts';
+import { knowledgeOf } from './function-knowledge.ts';
 import type { IndexBuild } from './index-build.ts';
 import { DUPLICATES_MAX } from './index-build.ts';
 import type { ReindexOptions, ReindexResult } from './indexes.ts';
 import { KeySource } from './key-source.ts';
 import { beginOwnBuild, runOwnBuilds } from './own-build.ts';
-import { knowledgeOf } from './placements.ts';
 import { describeNoRoom } from './registration.ts';
+import { countRepair } from './right-to-repair.ts';
 import { totalsOf } from './run-builds.ts';
 import type { StoredIndex } from './stored-index.ts';
 import { UniqueViolationError } from './unique-violation-error.ts';
@@ -45,7 +46,10 @@ async function buildAndDrop(
   const begun = await beginAll(source, all);
   const builds = begun.filter((build) => build !== 'no-room');
   const records = await runOwnBuilds(source, builds, { onProgress, onInvalid: (error) => format.skip(error) });
-  for (const { index } of builds) knowledgeOf(source.context, index).isInDoubt = false;
+  for (const { index, deleted } of builds) {
+    if (deleted > 0) await countRepair(source, index);
+    knowledgeOf(source.context, index).isInDoubt = false;
+  }
   const [first, ...others] = builds.flatMap(({ duplicates }) => duplicates).slice(0, DUPLICATES_MAX);
   if (first !== undefined) {
     const remedy = "change or delete each record in this error's duplicates, and call reindex() again";

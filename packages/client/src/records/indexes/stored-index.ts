@@ -89,10 +89,14 @@ export class StoredIndex<Output = unknown> {
     this.#compute = (definition.keys ?? definition.key).bind(definition);
   }
 
-  /** Names the function. */
+  /** Names the function. A program without a schema may give it other values, such as a record without defaults. */
   get identity(): string {
-    this.#identity ??= identityOf(this.#definition);
+    this.#identity ??= identityOf(this.#definition) + (this.format.validating.readsOutput ? '+' : '');
     return this.#identity;
+  }
+
+  get hasVersion(): boolean {
+    return this.#definition.version !== undefined;
   }
 
   /** False if one of these functions is known to differ from this one. */

@@ -184,6 +184,40 @@ describe.each([1, 3] as const)('with %i partitions', (partitions) => {
     expect((await newer.index('email').get('cy@x'))?.key).toBe('cy');
   });
 
+  it('a changed helper that the stand-in does not reach is noticed at the first use', async () => {
+    const through = (helper) => (user) => (typeof user.email === 'string' ? helper(user.email) : undefined);
+    const name = await existing();
+    await (await program(name, through(String))).reindex();
+    const [reader, writer] = await Promise.all(
+      [0, 1].map(() =>
+        program(
+          name,
+          through((text) => text.toLowerCase()),
+        ),
+      ),
+    );
+    const signUp = expect(writer.create('eve', { email: 'ada@x' })).rejects.toMatchObject(refusal('unique-violation'));
+    expect((await reader.index('email').get('ada@x'))?.key).toBe('ada');
+    await signUp;
+  });
+
+  it('the old version does not undo the repair of a changed helper', async () => {
+    vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const through = (helper) => (user) => (typeof user.email === 'string' ? helper(user.email) : undefined);
+    count += 1;
+    const older = await program(`b${count}`, through(String));
+    for (let n = 0; n < 20; n += 1) await older.put(`u${n}`, { email: `U${n}` });
+    const newer = await program(
+      older.name,
+      through((text) => text.toLowerCase()),
+    );
+    await ready(newer);
+    await collect(older.index('email').scan());
+    await ready(older);
+    const counts = [older.index('email').count({ prefix: 'U' }), newer.index('email').count({ prefix: 'u' })];
+    expect(await Promise.all(counts)).toEqual([20, 20]);
+  });
+
   it('a first version is compared, and a new one is built', async () => {
     const name = await existing();
     await (await program(name, exact, 1)).reindex();
