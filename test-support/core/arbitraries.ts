@@ -115,7 +115,9 @@ const indexStep = fc.oneof(
     key: bytes,
     value: bytes,
     expiry,
-    covers: few(fc.record({ ...coverage, isPartial: optional(yes) })),
+    covers: few(
+      fc.oneof(fc.record({ ...coverage, isPartial: optional(yes) }), fc.record({ ...coverage, isKept: yes })),
+    ),
   }),
   tagged('put', { key: bytes, value: bytes, expiry, covered: yes }),
   tagged('delete', { key: bytes, covered: yes }),

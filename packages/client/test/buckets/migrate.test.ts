@@ -191,12 +191,12 @@ describe('with indexes', () => {
     expect([(await users.index('email').get('a'))?.key, await users.index('email').get('A')]).toEqual(['a', undefined]);
   });
 
-  it('adds the entries that an unaware writer has left out', async () => {
+  it('leaves the records of an unaware writer marked, so that look-ups find them', async () => {
     const users = client.bucket('unaware', { indexes: { team: indexes.team } });
     await users.reindex();
     await filled(client.bucket('unaware'), records);
     await users.migrate({ lower });
-    expect(await entriesIn('unaware')).toHaveLength(2);
+    expect((await registrationOf(client, users)).marked).toEqual(Object.keys(records).sort());
     expect(await keysOf(users.index('team').getAll('red'))).toEqual(['a', 'b']);
   });
 

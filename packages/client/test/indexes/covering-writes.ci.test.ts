@@ -140,7 +140,7 @@ describe.each([
     await users.put('ada', user('a'));
     await unaware.put('ben', user('b'));
     const update = () => users.update('ada', () => ({ ...user('a'), age: 36 }));
-    expect(await requestsOf(client, update)).toEqual(['get', 'get', 'atomic']);
+    expect(await requestsOf(client, update)).toEqual(['get', 'atomic']);
   });
 
   it('is cleared without a look at its entries', async () => {

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { registrationOf } from '@kvorum/test-support/indexes';
+import { ClientContext } from '../../src/calls/context.ts';
 import { richJson } from '../../src/index.ts';
 import { collect, sharedCluster } from '../shared-cluster.ts';
 import { entriesOf, indexes, keysOf, schema } from './support.ts';
@@ -111,6 +112,21 @@ describe('reindex', () => {
     const by = (sign: number) => client.bucket('large', { indexes: { number: { key: key(sign), version: 1 } } });
     await by(1).reindex();
     expect(await by(-1).reindex()).toMatchObject({ written: 40, deleted: 40 });
+  });
+
+  it('repairs a record that an update changes meanwhile without naming its entries', async () => {
+    const key = (sign: number) => (record: { n: number }) => sign * record.n;
+    const by = (sign: number) => client.bucket('kept', { indexes: { n: { key: key(sign), version: 1 } } });
+    await by(1).put('a', { n: 1 });
+    const { submit } = ClientContext.prototype;
+    let updated: Promise<unknown> | undefined;
+    using _ = vi.spyOn(ClientContext.prototype, 'submit').mockImplementation(async function (this: never, ...args) {
+      const isRepair = args[0].type === 'atomic' && args[0].operations.some(({ type }) => type === 'cover');
+      if (isRepair) await (updated ??= by(-1).update('a', (record) => ({ ...record, note: 'new' })));
+      return submit.apply(this, args);
+    });
+    await by(-1).reindex();
+    expect([updated !== undefined, await keysOf(by(-1).index('n').getAll(-1))]).toEqual([true, ['a']]);
   });
 
   it('does not finish an index that was dropped meanwhile', async () => {

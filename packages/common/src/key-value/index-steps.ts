@@ -7,6 +7,7 @@
  * `delete-entry` read their `key`, and report whether it existed.
  */
 import type { Reader, Writer } from '../encoding/codec.ts';
+import { DecodeError } from '../encoding/codec.ts';
 import { anyBytes, readOptionalUint, writeOptionalUint } from '../encoding/fields.ts';
 import type { Problem } from '../errors/problem.ts';
 import { bucketPrefixOf, isEntryOf, isRecordOf } from '../keys/index-keys.ts';
@@ -22,6 +23,11 @@ export interface Coverage {
   readonly entries: readonly Uint8Array[];
   /** The record lacks some entries, because others hold them. It stays marked. */
   readonly isPartial?: true | undefined;
+  /**
+   * Only in a put, in place of the entries: the new value has the same ones as the value that it replaces. The record
+   * keeps its list, and its mark if it has one. The sender checks the record's version.
+   */
+  readonly isKept?: true | undefined;
 }
 
 /** An entry that the record `key` has released, and that awaits its deletion. */
@@ -83,6 +89,10 @@ export const indexOperationTypes = ['cover', 'mark', 'unmark', 'delete-entry', '
 
 const indexStepTypes: ReadonlySet<string> = new Set([...indexCheckTypes, ...indexOperationTypes]);
 
+/** The encodings of a coverage that is not complete. */
+const PARTIAL = 1;
+const KEPT = 2;
+
 /** The largest encoding of the length of a key, or of a list of keys. */
 const LENGTH_BYTES = 3;
 
@@ -139,17 +149,20 @@ export function readIndexOperation(reader: Reader, type: IndexOperation['type'],
 }
 
 /** @internal */
-export function writeCoverage(writer: Writer, { marker, entries, isPartial }: Coverage): void {
+export function writeCoverage(writer: Writer, { marker, entries, isPartial, isKept }: Coverage): void {
   writer
     .bytes(marker)
     .list(entries, (w, entry) => w.bytes(entry))
-    .bool(isPartial === true);
+    .uint(isKept ? KEPT : Number(isPartial === true));
 }
 
 /** @internal */
 export function readCoverage(reader: Reader): Coverage {
   const coverage = { marker: readKey(reader), entries: reader.list(EXTENDED_TRANSACTION_STEPS_MAX, readKey) };
-  return reader.bool() ? { ...coverage, isPartial: true } : coverage;
+  const kind = reader.uint();
+  if (kind > KEPT) throw new DecodeError(`unknown kind of coverage ${kind}`);
+  if (kind === KEPT) return { ...coverage, isKept: true };
+  return kind === PARTIAL ? { ...coverage, isPartial: true } : coverage;
 }
 
 function readKey(reader: Reader): Uint8Array {
@@ -173,7 +186,7 @@ export function indexStepProblem(step: IndexStep, limits: KeyLimits): Problem | 
   const { key, marker } = step;
   switch (step.type) {
     case 'cover':
-      return coverageProblem(key, step, limits);
+      return step.isKept ? badRequest('only a put can keep the entries') : coverageProblem(key, step, limits);
     case 'mark':
       return coverageProblem(key, { marker, entries: [] }, limits);
     case 'index':

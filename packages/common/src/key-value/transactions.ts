@@ -170,14 +170,21 @@ export const stepsDefinition = {
   payloadBytes: (command) => dataBytes(command) + STEP_BYTES * (command.checks.length + command.operations.length),
   problem: transactionProblem,
   // The client may have seen the finalize before this node.
-  targetProblem: ({ checks }, { layout }) =>
-    hasRule(layout, 'chainChecks') || checks.every(({ type }) => type !== 'chain')
-      ? undefined
-      : { code: 'unavailable', message: 'chained commits need "kvorum cluster finalize" first' },
+  targetProblem: ({ checks, operations }, { layout }) => {
+    if (!hasRule(layout, 'chainChecks') && checks.some(({ type }) => type === 'chain'))
+      return { code: 'unavailable', message: 'chained commits need "kvorum cluster finalize" first' };
+    if (!hasRule(layout, 'keptCoverage') && operations.some(keepsEntries))
+      return { code: 'unavailable', message: 'a put that keeps its entries needs "kvorum cluster finalize" first' };
+    return undefined;
+  },
   // `touch` and `expire` renew a TTL, or set one.
   grows: ({ operations }) => operations.some(addsData),
   deletes: ({ operations }) => operations.some(({ type }) => type === 'delete' || type === 'delete-entry'),
 } satisfies Partial<CommandDefinition<Steps>>;
+
+function keepsEntries(operation: TransactionOperation): boolean {
+  return operation.type === 'put' && operation.covers?.some(({ isKept }) => isKept) === true;
+}
 
 export const atomicCommand: CommandDefinition<AtomicCommand> = {
   ...stepsDefinition,

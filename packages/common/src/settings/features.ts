@@ -56,6 +56,8 @@ const RULE_SINCE = {
   withdrawnTokens: 9,
   /** A transaction can require that the previous command of its request has committed. */
   chainChecks: 9,
+  /** A put can keep the index entries of its record without naming them. */
+  keptCoverage: 9,
   /** The loss of an index's marker changes the `since` of its registration. */
   markerLossInterrupts: 9,
 } as const;

@@ -64,7 +64,7 @@ export class RepairPlanner {
   async plan(isFirstAttempt: boolean): Promise<RepairPlan<RepairOutcome>> {
     const { index, key, stored } = this.#repair;
     if (!isFirstAttempt && (await readStored(this.#source, this.#fullKey))?.version !== stored?.version)
-      return withoutSteps({ type: 'changed' });
+      return this.#planOfChanged();
     const located = await index.locate(key, stored);
     if (located instanceof InvalidValueError) return this.#planOfInvalid();
     this.#checks.push(unchanged(this.#fullKey, stored));
@@ -92,13 +92,22 @@ export class RepairPlanner {
     return { checks: this.#checks, operations, outcome };
   }
 
+  /** The write may have kept the entries that were to be repaired. It has renewed a mark, but has set none. */
+  #planOfChanged(): RepairPlan<RepairOutcome> {
+    const outcome = { type: 'changed' } as const;
+    return this.#repair.marks === undefined ? this.#marking(outcome) : withoutSteps(outcome);
+  }
+
+  #marking(outcome: RepairOutcome): RepairPlan<RepairOutcome> {
+    const mark = { type: 'mark', key: keyBytes(this.#fullKey), marker: keyBytes(this.#repair.index.marker) } as const;
+    return { checks: [], operations: [mark], outcome };
+  }
+
   /** Another schema may accept the record, so its entries stay. A mark leaves it to a client with that schema. */
   #planOfInvalid(): RepairPlan<RepairOutcome> {
-    const { index, marks } = this.#repair;
     const outcome = { type: 'invalid' } as const;
-    if (marks !== undefined || this.#hints.areListsComplete) return withoutSteps(outcome);
-    const mark = { type: 'mark', key: keyBytes(this.#fullKey), marker: keyBytes(index.marker) } as const;
-    return { checks: [], operations: [mark], outcome };
+    const needsMark = this.#repair.marks === undefined && !this.#hints.areListsComplete;
+    return needsMark ? this.#marking(outcome) : withoutSteps(outcome);
   }
 
   /** An entry is `free` if it is absent or stale. A `rival` is another record that holds it rightly. */

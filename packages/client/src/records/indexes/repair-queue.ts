@@ -90,10 +90,10 @@ export class RepairQueue {
     const source = await KeySource.open(this.#context, {});
     const { changed, duplicates, invalid } = await repair(source, batch);
     for (const { index, key, holder } of duplicates) warnOfDuplicate(this.#context, index, key, holder);
-    const stillMarked = new Set([...duplicates, ...invalid].map(({ key }) => key));
-    this.#onRepaired(batch.filter(({ key }) => !stillMarked.has(key)).map(({ record }) => record));
     const changedKeys = new Set(changed.map(({ key }) => key));
     const unfinished = batch.filter(({ key, marks }) => changedKeys.has(key) && marks.some(isEntryMark));
+    const stillMarked = new Set([...duplicates, ...invalid, ...unfinished].map(({ key }) => key));
+    this.#onRepaired(batch.filter(({ key }) => !stillMarked.has(key)).map(({ record }) => record));
     await Promise.all(unfinished.map((each) => this.#addAgain(source, each)));
   }
 

@@ -14,7 +14,7 @@ export type { Repair } from './repair-plan.ts';
 export interface RepairResult {
   /** The number of entries that were written. */
   readonly written: number;
-  /** In a registered index, the write that has changed such a record has also covered or marked it. */
+  /** In a registered index, such a record has been covered or marked since the caller read it. */
   readonly changed: readonly Repair[];
   readonly duplicates: readonly (Repair & { readonly holder: string })[];
   readonly invalid: readonly Repair[];

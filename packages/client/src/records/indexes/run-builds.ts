@@ -43,8 +43,8 @@ export async function runBuilds(
   }
 
   const mayExpire = total > 0 && (await source.mayExpire(format.prefix));
-  const unfinished: IndexBuild[] = [];
-  for (const build of builds) if (await build.compare(mayExpire)) unfinished.push(build);
+  const differs = await Promise.all(builds.map((build) => build.compare(mayExpire)));
+  const unfinished = builds.filter((_, at) => differs[at]);
 
   if (total > 0 && unfinished.length > 0) {
     const repairAll = async (records: readonly ScannedKey[]): Promise<number> => {

@@ -50,13 +50,8 @@ export type Effects = readonly ('changed' | 'deleted' | 'kept')[];
 /** Yields after each commit. Returns `overtaken` if another instance has moved the ledger. */
 type Commits = AsyncGenerator<Effects, 'passed' | 'overtaken', undefined>;
 
-/** What the rejections of a batch have shown. Its halves share it. */
-interface Doubts {
-  /** The stored keys, as map keys, whose checks have failed. Such a record is read again. */
-  readonly keys: Set<string>;
-  /** Whether an index lacks an entry that a record should have. */
-  lacksEntries: boolean;
-}
+/** The stored keys, as map keys, whose checks have failed in a batch or its halves. Such a record is read again. */
+type Doubts = Set<string>;
 
 export class MigrationPass {
   readonly #migration: Migration;
@@ -73,8 +68,8 @@ export class MigrationPass {
   /** `lastKey` is the position of the step that is furthest behind. */
   async *run(lastKey: string): Commits {
     for await (const batch of batchesOf(this.#recordsAfter(lastKey)))
-      if ((yield* this.#commit(batch, { keys: new Set(), lacksEntries: false })) === 'overtaken') return 'overtaken';
-    const outcome = await this.#commitAtOnce([], END, { keys: new Set(), lacksEntries: false });
+      if ((yield* this.#commit(batch, new Set())) === 'overtaken') return 'overtaken';
+    const outcome = await this.#commitAtOnce([], END, new Set());
     return typeof outcome === 'string' ? 'overtaken' : 'passed';
   }
 
@@ -121,22 +116,21 @@ export class MigrationPass {
     }
     const next = this.#ledger.advancedTo(position, this.#names);
     const plan = { checks: [this.#ledger.check()], operations: [next.put()] };
-    const rejection = await commitRewrites(source, plan, rewrites, indexes, doubts.lacksEntries, this.#prepareToAdd);
-    if (rejection === undefined) {
+    const changedKeys = await commitRewrites(source, plan, rewrites, indexes, this.#prepareToAdd);
+    if (changedKeys === undefined) {
       this.#ledger = next;
       return effects;
     }
-    for (const key of rejection.changedKeys) doubts.keys.add(bytesToMapKey(key));
-    doubts.lacksEntries ||= rejection.lacksEntries;
-    return doubts.keys.has(mapKeyOf(next.key)) ? 'overtaken' : 'failed';
+    for (const key of changedKeys) doubts.add(bytesToMapKey(key));
+    return doubts.has(mapKeyOf(next.key)) ? 'overtaken' : 'failed';
   }
 
   /** Omits the records that are gone. */
   async #refreshed(source: KeySource, batch: readonly ScannedKey[], doubts: Doubts): Promise<readonly ScannedKey[]> {
-    if (doubts.keys.size === 0) return batch;
+    if (doubts.size === 0) return batch;
     const reads = batch.map(async (scanned) => {
       const fullKey = this.#migration.format.fullKey(scanned.key);
-      const stored = doubts.keys.has(mapKeyOf(fullKey)) ? await source.get(fullKey) : scanned;
+      const stored = doubts.has(mapKeyOf(fullKey)) ? await source.get(fullKey) : scanned;
       return stored === undefined ? [] : [{ key: scanned.key, value: stored.value, version: stored.version }];
     });
     return (await Promise.all(reads)).flat();

@@ -23,7 +23,7 @@ export interface RecordMove extends Move {
 /** What a transaction does to the entries of one record in one index. */
 export interface Assignment extends RecordMove {
   /**
-   * The entries to put: all that the record needs, unless it is a duplicate. `isOwn` says that the entry was the
+   * The entries to put: all that the record needs, unless it keeps them or is a duplicate. `isOwn` says that the entry was the
    * record's before, and so has an expiry that suits it.
    */
   readonly held: readonly { readonly entryKey: string; readonly isOwn: boolean }[];
@@ -57,7 +57,9 @@ export class EntryClaims {
     const { index } = moves[0] as RecordMove;
     // A new record starts the build of an index that is not ready, even if the index leaves the record out.
     const adds = newEntries.size > 0 || moves.some((move) => move.change.exists && !move.change.existed);
-    const uniqueEntries = index.isUnique ? moves.flatMap(({ from, to }) => [...from, ...to]) : [];
+    const uniqueEntries = index.isUnique
+      ? moves.flatMap(({ from, to, isKept }) => (isKept ? [] : [...from, ...to]))
+      : [];
     const claimedEntries = index.isUnique ? [...newEntries].flatMap((key) => [key, ...claimKeysOf(index, key)]) : [];
     // The transaction keeps what it has read, so the entries need no round trip of their own.
     const [searched, claimed] = await Promise.all([
@@ -85,13 +87,15 @@ export class EntryClaims {
 
   /** The key of an entry that is not unique has its record's key, so no other record competes for it. */
   #assignUnread(move: RecordMove): Assignment {
-    const { change, index, from, to } = move;
+    const { change, index, from, to, isKept } = move;
+    if (isKept) return { change, index, from, to, isKept, held: [], left: [], claims: [] };
     const held = Array.from(to, (entryKey) => ({ entryKey, isOwn: from.has(entryKey) }));
     const left = [...from].filter((entryKey) => !this.#claimants.has(entryKey));
-    return { change, index, from, to, held, left, claims: [] };
+    return { change, index, from, to, isKept, held, left, claims: [] };
   }
 
   async #assign(move: RecordMove, possibleHolders: PossibleHolders): Promise<Assignment> {
+    if (move.isKept) return this.#assignUnread(move);
     const [entered, left] = await Promise.all([
       Promise.all(Array.from(move.to, (entryKey) => this.#enter(move, entryKey, possibleHolders))),
       Promise.all(Array.from(move.from, (entryKey) => this.#leave(move, entryKey))),

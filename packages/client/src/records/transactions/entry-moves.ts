@@ -33,20 +33,28 @@ export interface Move {
   readonly index: StoredIndex;
   readonly from: ReadonlySet<string>;
   readonly to: ReadonlySet<string>;
+  /** Whether one put leaves the entries and their expiry as they are, and need not name them. */
+  readonly isKept: boolean;
 }
 
-export async function readChange(read: CheckedRead, record: WrittenRecord): Promise<RecordChange> {
+/** `canKeep` says whether the cluster takes a put that keeps its entries. */
+export async function readChange(read: CheckedRead, record: WrittenRecord, canKeep: boolean): Promise<RecordChange> {
   const { indexes, key, writes } = record;
   const isTouch = writes.every(({ type }) => type === 'touch');
   const before = await read(indexes.format.fullKey(key));
   const after = writes.reduce(valueAfter, before?.value);
   const targets = after && (await entriesOfValue(indexes, key, after, isTouch ? before : undefined));
   const old = before && (await indexes.format.validating.entryOrError(key, before));
-  const moves = indexes.all.map((index): Move => {
-    return { index, from: new Set(entriesOfStored(index, old, before)), to: new Set(targets?.get(index)) };
-  });
   const [existed, exists] = [before !== undefined, after !== undefined];
-  return { ...record, existed, exists, expiry: expiryAfter(existed, writes), isTouch, moves };
+  const expiry = expiryAfter(existed, writes);
+  const mayKeep = canKeep && writes.length === 1 && writes[0]?.type === 'put' && expiry.type === 'keep';
+  const moves = indexes.all.map((index): Move => {
+    const stored = entriesOfStored(index, old, before);
+    const [from, to] = [new Set(stored), new Set(targets?.get(index))];
+    const isSame = stored !== undefined && from.size === to.size && stored.every((entryKey) => to.has(entryKey));
+    return { index, from, to, isKept: mayKeep && isSame };
+  });
+  return { indexes, key, writes, existed, exists, expiry, isTouch, moves };
 }
 
 /** The entries of an invalid record are unknown. Only its entry list can release them. */
@@ -54,12 +62,12 @@ function entriesOfStored(
   index: StoredIndex,
   record: BucketEntry<unknown> | InvalidValueError | undefined,
   stored: Versioned | undefined,
-): Iterable<string> {
-  if (record === undefined || record instanceof InvalidValueError) return [];
+): string[] | undefined {
+  if (record === undefined || record instanceof InvalidValueError) return undefined;
   try {
-    return index.positionsOf(record.key, record.value, stored).keys();
+    return [...index.positionsOf(record.key, record.value, stored).keys()];
   } catch (error) {
-    if (error instanceof InvalidValueError) return [];
+    if (error instanceof InvalidValueError) return undefined;
     throw error;
   }
 }

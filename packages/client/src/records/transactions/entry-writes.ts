@@ -8,6 +8,7 @@
 import type { Expiry, TransactionOperation } from '@kvorum/common';
 import { KEEP_EXPIRY } from '@kvorum/common';
 import type { Coverage } from '@kvorum/common/internal';
+import { hasRule } from '@kvorum/common/internal';
 import { keyBytes } from '../../calls/options/arguments.ts';
 import { putStep } from './steps.ts';
 import type { Assignment, RecordMove } from './entry-claims.ts';
@@ -34,7 +35,8 @@ export async function withEntries(
   operations: readonly TransactionOperation[],
   prepare: PrepareToAdd = prepareToAdd,
 ): Promise<TransactionOperation[]> {
-  const changes = await Promise.all((await placeAll(source, records)).map((record) => readChange(read, record)));
+  const canKeep = hasRule(source.layout, 'keptCoverage');
+  const changes = await Promise.all((await placeAll(source, records)).map((each) => readChange(read, each, canKeep)));
   const claims = movesByIndex(changes).map((moves) => new EntryClaims(read, source, moves).assign(prepare));
   const all = (await Promise.all(claims)).flat();
   const indexes = new Set(all.map(({ index }) => index));
@@ -71,11 +73,11 @@ function claimWritesOf({ change, claims }: Assignment): TransactionOperation[] {
 function movesByIndex(changes: readonly RecordChange[]): RecordMove[][] {
   const byName = new Map<string, RecordMove[]>();
   for (const change of changes)
-    for (const move of change.moves) {
-      const { placement, marker, declaration } = move.index;
+    for (const { index, from, to, isKept } of change.moves) {
+      const { placement, marker, declaration } = index;
       const name = placement.isOwn ? marker : declaration;
       const moves = byName.get(name) ?? [];
-      moves.push({ ...move, change });
+      moves.push({ index, from, to, isKept, change });
       byName.set(name, moves);
     }
   return [...byName.values()];
@@ -103,7 +105,8 @@ function coverOfTouch(assignment: Assignment): TransactionOperation[] {
 }
 
 /** A duplicate lacks an entry, so it stays marked. */
-function listOf({ index, held, to }: Assignment): Coverage {
+function listOf({ index, held, to, isKept }: Assignment): Coverage {
+  if (isKept) return { marker: keyBytes(index.marker), entries: [], isKept };
   const entryKeys = held.map(({ entryKey }) => entryKey);
   return { ...coverageOf(index, entryKeys), isPartial: held.length < to.size || undefined };
 }

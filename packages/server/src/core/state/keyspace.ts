@@ -16,7 +16,7 @@ import { TimerIndex } from './expiry/timer-index.ts';
 import type { Timer } from './expiry/timer-records.ts';
 import type { HistoryRecorder } from './history/history-recorder.ts';
 import { DELETE, EXPIRED, PUT } from './history/segment.ts';
-import type { Effects, KeyChange, ListOperation, Released } from './indexes/index-rules.ts';
+import type { Effects, IndexedStep, KeyChange, ListOperation, Released } from './indexes/index-rules.ts';
 import { IndexRules } from './indexes/index-rules.ts';
 import type { IndexTable } from './indexes/index-table.ts';
 import type { Deleter } from './indexes/released-entries.ts';
@@ -144,16 +144,16 @@ export class Keyspace {
   }
 
   /** Reads what a change of the key reads, unless it is a plain put. */
-  probe(key: Uint8Array, readsRecord: boolean, probe: ReadProbe, onlyMarker?: Uint8Array): void {
+  probe(key: Uint8Array, readsRecord: boolean, probe: ReadProbe, step?: IndexedStep): void {
     if (readsRecord || this.#history.willKeepPrevious(key, false)) probe.read(() => this.get(key));
     if (this.timers.size > 0) probe.read(() => this.timers.deadlineOf(bytesToMapKey(key)));
-    this.probeIndexes(key, probe, onlyMarker);
+    this.probeIndexes(key, probe, step);
   }
 
   /** Reads what the rules of indexes read for a change of the key, or for an operation on one index. */
-  probeIndexes(key: Uint8Array, probe: ReadProbe, onlyMarker?: Uint8Array): void {
+  probeIndexes(key: Uint8Array, probe: ReadProbe, step?: IndexedStep): void {
     if (!this.indexes.mayConcern(key)) return;
-    this.#indexRules.probe(key, probe, (entry) => this.probe(entry, true, probe), onlyMarker);
+    this.#indexRules.probe(key, probe, (entry) => this.probe(entry, true, probe), step);
   }
 
   /** Reads what those rules read for the value or the covers of a put, or for an operation on an index. */

@@ -51,8 +51,7 @@ const onSteps: Footprint<Steps> = {
     }
     for (const operation of sampleOf(operations, probe)) {
       // An expiry changes the record in all of its indexes.
-      const onlyMarker = 'marker' in operation && !mayExist ? operation.marker : undefined;
-      keys.probe(operation.key, mayExist || !isBlind(operation), probe, onlyMarker);
+      keys.probe(operation.key, mayExist || !isBlind(operation), probe, mayExist ? undefined : operation);
       if (operation.type === 'put' || 'marker' in operation) keys.probeNamed(operation, probe);
     }
   },
@@ -76,7 +75,7 @@ const onIntents: Footprint<FinishCommand> = {
       }
     for (const revision of commit)
       for (const operation of intents.get(revision)?.listOperations ?? []) {
-        keys.probeIndexes(operation.key, probe, operation.marker);
+        keys.probeIndexes(operation.key, probe, operation);
         keys.probeNamed(operation, probe);
       }
     for (const revision of [...commit, ...abort])

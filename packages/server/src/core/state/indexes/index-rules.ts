@@ -28,6 +28,13 @@ export interface KeyChange extends Awareness {
 /** An operation that changes no key. A transaction turns `delete-entry` into a write. */
 export type ListOperation = Exclude<IndexOperation, { type: 'delete-entry' }>;
 
+/** What an operation says about the indexes that it changes. */
+export interface IndexedStep {
+  readonly key: Uint8Array;
+  readonly marker?: Uint8Array;
+  readonly covers?: readonly Coverage[] | undefined;
+}
+
 /** An entry that has left its record's list. */
 export interface Released {
   readonly index: RegisteredIndex;
@@ -75,7 +82,8 @@ export class IndexRules {
   /** Leaves the marks of an intent's changes, whose client may have its reply before they are applied here. */
   announce(keyChanges: readonly KeyChange[]): Effects {
     const changes = this.#inIndexes(keyChanges);
-    for (const change of changes) if (leavesOwnMark(change)) this.#indexes.mark(change.index, change.key, change.key);
+    for (const change of changes)
+      if (this.#leavesOwnMark(change)) this.#indexes.mark(change.index, change.key, change.key);
     for (const { index, entry, record, isImplied } of this.#handoversOf(changes))
       if (!isImplied) this.#indexes.mark(index, entry, record);
     return { released: [], roles: changes.length };
@@ -99,9 +107,9 @@ export class IndexRules {
   }
 
   /** Reads what the rules read for a change of the key, and calls back with each entry that may be released. */
-  probe(key: Uint8Array, probe: ReadProbe, onListed: (entry: Uint8Array) => void, onlyMarker?: Uint8Array): void {
+  probe(key: Uint8Array, probe: ReadProbe, onListed: (entry: Uint8Array) => void, step?: IndexedStep): void {
     for (const { type, index } of this.#indexes.rolesOf(key)) {
-      if (onlyMarker !== undefined && !equalBytes(index.marker, onlyMarker)) continue;
+      if (step !== undefined && !mayChangeList(step, index)) continue;
       if (type === 'record') {
         probe.read(() => this.#indexes.isMarked(index, key));
         if (probe.listedEntries >= RELEASED_PER_LOG_ENTRY_MAX) continue;
@@ -150,10 +158,21 @@ export class IndexRules {
   /** Rules 1 and 2. */
   #changeRecord(change: ChangeInIndex): Released[] {
     const { index, key, value } = change;
-    if (leavesOwnMark(change)) this.#indexes.mark(index, key, key);
+    if (this.#leavesOwnMark(change)) this.#indexes.mark(index, key, key);
     else this.#indexes.unmark(index, key, key);
-    const entries = value === undefined ? [] : coverageOf(change)?.entries;
-    return entries === undefined ? [] : this.#replaceList(index, key, entries);
+    if (value === undefined) return this.#replaceList(index, key, []);
+    const coverage = coverageOf(change);
+    return coverage === undefined || coverage.isKept ? [] : this.#replaceList(index, key, coverage.entries);
+  }
+
+  #leavesOwnMark(change: ChangeInIndex): boolean {
+    const { type, index, key, value } = change;
+    if (type !== 'record' || value === undefined) return false;
+    const coverage = coverageOf(change);
+    // Until a build has verified the index, a record without a mark may lack its entries.
+    if (coverage?.isKept)
+      return !this.#indexes.registrationOf(index.marker)?.isVerified || this.#indexes.isMarked(index, key);
+    return coverage === undefined || coverage.isPartial === true;
   }
 
   /** Rules 4 and 5. */
@@ -255,14 +274,13 @@ export class IndexRules {
   }
 }
 
-function coverageOf({ covers, index }: ChangeInIndex): Coverage | undefined {
-  return covers?.find(({ marker }) => equalBytes(marker, index.marker));
+function mayChangeList({ marker, covers }: IndexedStep, index: RegisteredIndex): boolean {
+  if (marker !== undefined) return equalBytes(marker, index.marker);
+  return covers?.some((each) => each.isKept && equalBytes(each.marker, index.marker)) !== true;
 }
 
-function leavesOwnMark(change: ChangeInIndex): boolean {
-  if (change.type !== 'record' || change.value === undefined) return false;
-  const coverage = coverageOf(change);
-  return coverage === undefined || coverage.isPartial === true;
+function coverageOf({ covers, index }: ChangeInIndex): Coverage | undefined {
+  return covers?.find(({ marker }) => equalBytes(marker, index.marker));
 }
 
 function recordIn({ prefix }: RegisteredIndex, holder: Uint8Array | undefined): Uint8Array | undefined {

@@ -446,3 +446,27 @@ it('the check absent-or-value fails only for another value, and returns it', () 
   const { failed } = rig.run(atomic([], [check(A, 'ann'), check(`${MAIL}b`, 'bob'), check(A, 'bob')]));
   expect(failed).toMatchObject([{ index: 2, value: b('ann') }]);
 });
+
+describe('a put that keeps its entries', () => {
+  const keeping = { ...putRecord('users/ann', []), covers: [{ marker, entries: [], isKept: true }] };
+
+  it('leaves the list, and no mark', () => {
+    const rig = withAnn();
+    rig.run(atomic([keeping]));
+    expect([listOf(rig, 'users/ann'), marksOf(rig)]).toEqual([[A], []]);
+  });
+
+  it('renews the mark of a marked record, also as an intent', () => {
+    const rig = withAnn();
+    rig.run(put('users/ann', 'unaware'));
+    const { newestMark } = stateOf(rig);
+    rig.run(prepare([keeping]));
+    expect([marksOf(rig), stateOf(rig).newestMark]).toEqual([['users/ann'], newestMark + 1]);
+  });
+
+  it('marks the record while the index is not verified', () => {
+    const rig = new Rig();
+    rig.runAll([put(MAIL, 'building'), register(), atomic([keeping])]);
+    expect(marksOf(rig)).toEqual(['users/ann']);
+  });
+});
