@@ -9,6 +9,8 @@ const scripted = (title) => ({ file: 'packages/server/test/core/state/coordinati
 const swept = (title) => ({ file: 'packages/server/test/core/features/indexes/sweep.ci.test.ts', title });
 const moved = (title) => ({ file: 'packages/client/test/indexes/not-ready.test.ts', title });
 
+const declared = (title) => ({ file: 'packages/client/test/indexes/functions.ci.test.ts', title });
+
 function mutant(name, wrong, test, ...edits) {
   const named = edits.map(([at, find, replace]) => ({ at, find, replace }));
   return { name, area: 'indexes', wrong, breaks: 'safety', test, edits: named };
@@ -17,19 +19,19 @@ function mutant(name, wrong, test, ...edits) {
 export const indexBugs = [
   // The rules of the state machine.
   mutant('index-put-unmarked', 'Rule 1: a put that does not cover an index leaves no mark.', chaos('unaware'), [
-    'leavesOwnMark',
+    'IndexRules.#leavesOwnMark',
     'coverage === undefined || coverage.isPartial === true',
     'coverage?.isPartial === true',
   ]),
   mutant('index-removal-keeps-list', 'Rule 2: the removal of a record releases no entry.', chaos('covered'), [
     'IndexRules.#changeRecord',
-    'value === undefined ? [] :',
-    'value === undefined ? undefined :',
+    'return this.#replaceList(index, key, []);',
+    'return [];',
   ]),
   mutant('index-put-keeps-list', 'Rule 2: a covering put does not replace the entry list.', chaos('covered'), [
     'IndexRules.#changeRecord',
-    'coverageOf(change)?.entries',
-    'undefined',
+    'coverage === undefined || coverage.isKept',
+    'true',
   ]),
   mutant(
     'index-put-keeps-mark',
@@ -163,7 +165,7 @@ export const indexBugs = [
   ),
   mutant('direct-put-ignores-marks', 'A put in one request does not check for newer marks.', chaos('unaware'), [
     'DirectPuts.plan',
-    'known && newestMark',
+    'known && (state !== undefined && state.since === since ? state.newestMark : 0)',
     'undefined',
   ]),
   mutant('repair-ignores-version', 'A repair covers a record that has changed since it was read.', chaos('unaware'), [
@@ -188,6 +190,37 @@ export const indexBugs = [
     'seen !== undefined',
     'false',
   ]),
+
+  // Puts that keep their entries.
+  mutant(
+    'kept-put-removes-mark',
+    "Rule 2: a put that keeps its entries removes the record's mark.",
+    scripted('renews the mark of a marked record, also as an intent'),
+    ['IndexRules.#leavesOwnMark', 'this.#indexes.isMarked(index, key)', 'false'],
+  ),
+  mutant(
+    'build-skips-changed-record',
+    'A build leaves a record to the writer that has changed it.',
+    {
+      file: 'packages/client/test/indexes/reindex.ci.test.ts',
+      title: 'repairs a record that an update changes meanwhile without naming its entries',
+    },
+    ['RepairPlanner.#planOfChanged', 'this.#repair.marks === undefined', 'false'],
+  ),
+
+  // Functions and copies.
+  mutant(
+    'copy-joined-uncompared',
+    'A new text of a function shares a copy whose entries differ.',
+    declared('a function that omits more records counts right, and gets its own copy'),
+    ['EntryComparison.agrees', 'this.#differences.isEmpty', 'true'],
+  ),
+  mutant(
+    'value-unclaimed-in-other-copies',
+    'A writer of a unique value does not claim it in the copies of other functions.',
+    chaos('changed'),
+    ['claimKeysOf', 'placement.otherMarkers', '[]'],
+  ),
 
   // Migrations.
   mutant('migration-ignores-ledger', 'A batch of a migration does not check the ledger.', chaos('migrate'), [
