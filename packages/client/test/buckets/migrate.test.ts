@@ -216,6 +216,18 @@ describe('with indexes', () => {
     expect(settled[0]).toBe(0);
   });
 
+  it('indexes the default that it stores', async () => {
+    const byTeam = { team: { key: (user) => user.team, version: 1 } };
+    const before = z.object({ team: z.string().optional() });
+    await client.bucket('defaulted', { schema: before, indexes: byTeam }).put('ada', {});
+    const users = client.bucket('defaulted', {
+      schema: z.object({ team: z.string().default('red') }),
+      indexes: byTeam,
+    });
+    await users.migrate({ team: (user) => ({ team: 'red', ...user }) });
+    expect(await keysOf(users.index('team').getAll('red'))).toEqual(['ada']);
+  });
+
   it('builds a unique index first, so that no batch scans the bucket', async () => {
     await filled(client.bucket('unbuilt'), records);
     const users = client.bucket('unbuilt', { indexes: { email: indexes.email } });

@@ -2,11 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { KvorumError } from '@kvorum/common';
 import { startTestCluster } from '@kvorum/testing';
-import { eventually } from '@kvorum/test-support/indexes';
+import { eventually, registrationOf } from '@kvorum/test-support/indexes';
 import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Client } from '../../src/index.ts';
 import { indexesOf } from '../../src/records/indexes/bucket-indexes.ts';
 import { identityOf, mayHaveIdentity } from '../../src/records/indexes/function-identity.ts';
+import { IndexBuild } from '../../src/records/indexes/index-build.ts';
 import { KeySource } from '../../src/records/indexes/key-source.ts';
 import { readPlacement } from '../../src/records/indexes/placements.ts';
 import { collect, refusal } from '../shared-cluster.ts';
@@ -216,6 +217,18 @@ describe.each([1, 3] as const)('with %i partitions', (partitions) => {
     await ready(older);
     const counts = [older.index('email').count({ prefix: 'U' }), newer.index('email').count({ prefix: 'u' })];
     expect(await Promise.all(counts)).toEqual([20, 20]);
+  });
+
+  it('an interrupted repair leaves the copy unready', async () => {
+    const through = (helper) => (user) => (typeof user.email === 'string' ? helper(user.email) : undefined);
+    const lower = through((text) => text.toLowerCase());
+    count += 1;
+    await (await program(`b${count}`, through(String))).put('ada', { email: 'Ada' });
+    const compare = vi.spyOn(IndexBuild.prototype, 'compare').mockRejectedValue(new Error('stopped'));
+    const first = await program(`b${count}`, lower);
+    await first.index('email').get('ada');
+    await eventually(async () => expect(compare).toHaveBeenCalled());
+    expect((await registrationOf(client, first)).states).toEqual(['registered']);
   });
 
   it('a first version is compared, and a new one is built', async () => {

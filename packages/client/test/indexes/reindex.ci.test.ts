@@ -120,7 +120,8 @@ describe('reindex', () => {
     await by(1).put('a', { n: 1 });
     const { submit } = ClientContext.prototype;
     let updated: Promise<unknown> | undefined;
-    using _ = vi.spyOn(ClientContext.prototype, 'submit').mockImplementation(async function (this: never, ...args) {
+    using spy = vi.spyOn(ClientContext.prototype, 'submit');
+    spy.mockImplementation(async function (this: never, ...args) {
       const isRepair = args[0].type === 'atomic' && args[0].operations.some(({ type }) => type === 'cover');
       if (isRepair) await (updated ??= by(-1).update('a', (record) => ({ ...record, note: 'new' })));
       return submit.apply(this, args);

@@ -17,7 +17,6 @@ import { KeySource } from './key-source.ts';
 import { hasMoreRecordsThan } from './markers.ts';
 import { beginOwnBuild, runOwnBuilds } from './own-build.ts';
 import { readPlacement } from './placements.ts';
-import { claimRepair } from './right-to-repair.ts';
 import type { StoredIndex } from './stored-index.ts';
 
 /** A further index has to wait for a later use. */
@@ -112,11 +111,12 @@ async function attemptBuild(source: KeySource, index: StoredIndex): Promise<Outc
   // A look-up in a bucket that does not exist must not take room, or keep a cluster from being empty for a restore.
   if (!isStored && !(await hasMoreRecordsThan(0, source, index))) return 'done';
   const known = knowledgeOf(source.context, index);
-  const isInDoubt = known.isInDoubt && (await claimRepair(source, index));
+  const { isInDoubt } = known;
+  if (isInDoubt) known.comparisons.clear();
   const build = await beginOwnBuild(source, index, isInDoubt ? 'always' : 'if-needed');
   if (build !== 'wait') await dropUnused(source, index);
   if (typeof build === 'string') return build === 'wait' ? 'again' : build;
-  if ((!build.isVerified || isInDoubt) && !build.isRestoring) await runOwnBuilds(source, [build]);
+  if (!build.isVerified && !build.isRestoring) await runOwnBuilds(source, [build]);
   if (isInDoubt) known.isInDoubt = false;
   return build.isVerified ? 'done' : 'again';
 }

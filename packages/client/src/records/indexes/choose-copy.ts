@@ -12,15 +12,15 @@ import type { Version } from '@kvorum/common';
 import { KvorumError } from '@kvorum/common';
 import { readStored } from './commit-plans.ts';
 import { EntryComparison } from './compare-entries.ts';
-import type { Copy } from './copy-list.ts';
-import { COPIES_MAX, CopyList } from './copy-list.ts';
+import type { Copy, CopyList } from './copy-list.ts';
+import { COPIES_MAX } from './copy-list.ts';
 import { dropListed, storedCopyIds } from './drop-index.ts';
 import { knowledgeOf } from './function-knowledge.ts';
 import { IndexBuild } from './index-build.ts';
 import { copyMarker, drawCopyId } from './index-keys.ts';
 import type { KeySource } from './key-source.ts';
-import { knownPlacement, remember } from './placements.ts';
-import { isVerified, readRegistration, sinceAtHome } from './registration.ts';
+import { knownPlacement, readOwnList, remember } from './placements.ts';
+import { isVerified, readRegistration, sinceAtHome, unregister } from './registration.ts';
 import { runBuilds } from './run-builds.ts';
 import type { StoredIndex } from './stored-index.ts';
 
@@ -29,8 +29,8 @@ export const BUILD_REPORT_MS = 3000;
 const BUILD_SILENCE_MS = 3 * BUILD_REPORT_MS + 1000;
 
 /**
- * A comparison reads the whole bucket, so a write waits for none. `always` also compares a copy that lists the function
- * among others, which `if-needed` does once a day.
+ * A comparison reads the whole bucket, so a write waits for none. `always` also compares the function's own copy, if it
+ * is shared or in doubt. `if-needed` compares a shared copy once a day.
  */
 export type Comparing = 'never' | 'if-needed' | 'always';
 
@@ -44,15 +44,18 @@ export async function chooseCopy(
 ): Promise<StoredIndex | 'wait'> {
   const { context } = source;
   for (;;) {
-    let list = await CopyList.read(source, index);
+    let list = await readOwnList(source, index);
     // A copy enters the list before its marker is written, so a list that misses it is outdated, and cannot be stored.
     if (list.needsReport) list = list.including(await storedCopyIds(source, index.firstMarker));
     const { own } = list;
     const isShared = own !== undefined && (own.functions.length > 1 || own.isInherited === true);
     const since = own && (await verifiedSince(source, index, own));
-    const isDue = comparing === 'always' || (comparing === 'if-needed' && list.needsReport);
-    if (isDue && isShared && since !== undefined && !(await agrees(source, index, own, since))) {
-      await list.changing(own.id, { functions: [], isMixed: true }).store();
+    const known = knowledgeOf(context, index);
+    const isDue =
+      comparing === 'always' ? isShared || known.isInDoubt : comparing === 'if-needed' && isShared && list.needsReport;
+    if (isDue && own !== undefined && since !== undefined && !(await agrees(source, index, own, since))) {
+      if (isShared) await list.changing(own.id, { functions: [], isMixed: true }).store();
+      else await startOver(source, index, list, own);
       continue;
     }
     const choice =
@@ -71,10 +74,9 @@ export async function chooseCopy(
     const isListed = choice.id === own?.id && choice.since === own.since && choice.isVerified && !list.needsReport;
     const next = isListed ? list : list.listing(choice.id, choice.since);
     if (!isListed && !(await next.store())) continue;
-    const known = knowledgeOf(context, index);
     known.comparisons.clear();
     if (choice.id !== own?.id) {
-      known.spotCheck ??= 'done';
+      known.spotCheckAtMs = Infinity;
       known.repairs = undefined;
     }
     remember(context, index, next);
@@ -86,7 +88,7 @@ export async function chooseCopy(
 /** Reports that the function builds its copy under this registration. Returns false if it has lost the copy. */
 export async function reportBuild(source: KeySource, index: StoredIndex, since: Version): Promise<boolean> {
   for (;;) {
-    const list = await CopyList.read(source, index);
+    const list = await readOwnList(source, index);
     const { own } = list;
     if (own === undefined || copyMarker(index.firstMarker, own.id) !== index.marker) return false;
     const next = list.listing(own.id, since);
@@ -94,6 +96,25 @@ export async function reportBuild(source: KeySource, index: StoredIndex, since: 
     remember(source.context, index, next);
     return true;
   }
+}
+
+/** Has a copy built again, because its entries are not those of its only function. No client trusts it meanwhile. */
+async function startOver(source: KeySource, index: StoredIndex, list: CopyList, own: Copy): Promise<void> {
+  const known = knowledgeOf(source.context, index);
+  const repairs = (own.repairs ?? 0) + 1;
+  const earlier = known.repairs;
+  // A concurrent read of the new list must not take the repair for another client's.
+  known.repairs = repairs;
+  let isStored = false;
+  try {
+    isStored = await list.changing(own.id, { repairs, since: undefined }).store();
+  } finally {
+    if (!isStored) known.repairs = earlier;
+  }
+  if (!isStored) return;
+  await unregister(source, copyMarker(index.firstMarker, own.id));
+  known.isInDoubt = false;
+  known.comparisons.clear();
 }
 
 async function chooseAnew(

@@ -16,15 +16,23 @@ export interface Knowledge {
   /** Whether the client has met an entry that another function has computed. It scans until it has checked. */
   isInDoubt: boolean;
   doubtedAtMs: number;
-  spotCheck?: Promise<void> | 'done' | undefined;
+  /** When the next spot check is due, and the one that runs. */
+  spotCheckAtMs: number;
+  spotCheck?: Promise<void> | undefined;
   /** The `repairs` of the function's copy when the client first used it, or last repaired it. */
   repairs?: number | undefined;
-  /** The identity that the client uses because a younger program computes other values under the declared one. */
+  /** The identity that the client uses because another program computes other values under the declared one. */
   alias?: string | undefined;
 }
 
 const memory = new IndexMemory(
-  (): Knowledge => ({ readAtMs: 0, comparisons: new Map(), isInDoubt: false, doubtedAtMs: -Infinity }),
+  (): Knowledge => ({
+    readAtMs: 0,
+    comparisons: new Map(),
+    isInDoubt: false,
+    doubtedAtMs: -Infinity,
+    spotCheckAtMs: -Infinity,
+  }),
   (index) => index.declaration,
 );
 

@@ -11,7 +11,7 @@ import { EntryComparison } from './compare-entries.ts';
 import type { Copy } from './copy-list.ts';
 import { CopyList } from './copy-list.ts';
 import { knowledgeOf } from './function-knowledge.ts';
-import { copyMarker } from './index-keys.ts';
+import { copyMarker, drawCopyId } from './index-keys.ts';
 import type { KeySource } from './key-source.ts';
 import { hasMoreRecordsThan } from './markers.ts';
 import { readHomeState } from './registration.ts';
@@ -40,7 +40,7 @@ export async function readPlacement(
 ): Promise<{ readonly placement: Placement; readonly needsUpkeep: boolean }> {
   const { context } = source;
   const startMs = context.clock.monotonicMs();
-  const stored = await CopyList.read(source, index);
+  const stored = await readOwnList(source, index);
   const isUpgraded = stored.copies.length === 0 && (await readStored(source, index.firstMarker)) !== undefined;
   const list = isUpgraded ? stored.including(['']) : stored;
   const trusted = isUpgraded ? await inheritedCopy(source, index) : undefined;
@@ -52,6 +52,22 @@ export async function readPlacement(
   }
   const placement = known.placement as Placement;
   return { placement, needsUpkeep: list.copies.length > 0 && (list.needsReport || list.unused.length > 0) };
+}
+
+/**
+ * If another client has rebuilt the function's copy because it computes other values, this client may be the old
+ * version of a deployment. It then goes on under an alias, like a new text, and so does not undo the repair.
+ */
+export async function readOwnList(source: KeySource, index: StoredIndex): Promise<CopyList> {
+  const list = await CopyList.read(source, index);
+  const known = knowledgeOf(source.context, index);
+  if ((list.own?.repairs ?? 0) > (known.repairs ?? Infinity)) {
+    known.alias = `${index.identity}~${drawCopyId(source.context.random)}`;
+    known.repairs = undefined;
+    known.isInDoubt = false;
+    known.comparisons.clear();
+  }
+  return list;
 }
 
 /** Whether the function is listed in its copy for this registration. Another client may have listed it meanwhile. */

@@ -14,7 +14,6 @@ import type { ReindexOptions, ReindexResult } from './indexes.ts';
 import { KeySource } from './key-source.ts';
 import { beginOwnBuild, runOwnBuilds } from './own-build.ts';
 import { describeNoRoom } from './registration.ts';
-import { countRepair } from './right-to-repair.ts';
 import { totalsOf } from './run-builds.ts';
 import type { StoredIndex } from './stored-index.ts';
 import { UniqueViolationError } from './unique-violation-error.ts';
@@ -46,10 +45,7 @@ async function buildAndDrop(
   const begun = await beginAll(source, all);
   const builds = begun.filter((build) => build !== 'no-room');
   const records = await runOwnBuilds(source, builds, { onProgress, onInvalid: (error) => format.skip(error) });
-  for (const { index, deleted } of builds) {
-    if (deleted > 0) await countRepair(source, index);
-    knowledgeOf(source.context, index).isInDoubt = false;
-  }
+  for (const { index } of builds) knowledgeOf(source.context, index).isInDoubt = false;
   const [first, ...others] = builds.flatMap(({ duplicates }) => duplicates).slice(0, DUPLICATES_MAX);
   if (first !== undefined) {
     const remedy = "change or delete each record in this error's duplicates, and call reindex() again";

@@ -131,7 +131,7 @@ export class RepairPlanner {
     const otherKey = index.format.prefix + other;
     const record = await readStored(this.#source, otherKey);
     // Both records had the value at this read, so a rival needs no check.
-    if (await index.belongsTo(entryKey, other, record)) return { rival: other };
+    if (index.isUnique && (await index.belongsTo(entryKey, other, record))) return { rival: other };
     this.#checks.push(hasHolder, unchanged(otherKey, record));
     return 'free';
   }

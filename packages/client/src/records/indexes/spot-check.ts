@@ -17,21 +17,27 @@ import type { StoredIndex } from './stored-index.ts';
 
 /** A call that needs only some partitions must not wait long for the others. */
 const TIMEOUT_MS = 1000;
+const RETRY_MS = 10_000;
 
-/** Returns undefined if there is nothing to wait for. A check that fails to finish counts as passed. */
+/** Returns undefined if there is nothing to wait for. A check that cannot finish is repeated at a later use. */
 export function spotCheck(context: ClientContext, index: StoredIndex, options: CallOptions): Promise<void> | undefined {
   const known = knowledgeOf(context, index);
-  if (known.spotCheck === 'done' || !index.placement.isOwn || index.hasVersion) return undefined;
+  const { clock } = context;
+  if (known.spotCheckAtMs > clock.monotonicMs() || !index.placement.isOwn || index.hasVersion) return undefined;
   known.spotCheck ??= KeySource.use(context, { timeoutMs: TIMEOUT_MS }, (source) => check(source, index))
-    .catch(() => undefined)
-    .finally(() => (known.spotCheck = 'done'));
-  return awaitShared(context, known.spotCheck, options, () =>
-    deadlineMissed(`while the client checked ${index.title}`),
-  );
+    .catch(() => false)
+    .then((isDone) => {
+      known.spotCheckAtMs = isDone ? Infinity : clock.monotonicMs() + RETRY_MS;
+      known.spotCheck = undefined;
+    });
+  const timedOut = () => deadlineMissed(`while the client checked ${index.title}`);
+  return awaitShared(context, known.spotCheck, options, timedOut);
 }
 
-async function check(source: KeySource, index: StoredIndex): Promise<void> {
-  const isVerified = (await readHomeState(source, index.marker))?.isVerified === true;
-  if (!isVerified || (await new EntryComparison(source, index, false).agreesAtStart())) return;
-  if (doubt(source.context, index)) buildInBackground(source.context, index);
+/** Returns false if the copy cannot be checked yet. */
+async function check(source: KeySource, index: StoredIndex): Promise<boolean> {
+  if ((await readHomeState(source, index.marker))?.isVerified !== true) return false;
+  const agrees = await new EntryComparison(source, index, false).agreesAtStart();
+  if (!agrees && doubt(source.context, index)) buildInBackground(source.context, index);
+  return true;
 }

@@ -23,8 +23,8 @@ export interface RecordMove extends Move {
 /** What a transaction does to the entries of one record in one index. */
 export interface Assignment extends RecordMove {
   /**
-   * The entries to put: all that the record needs, unless it keeps them or is a duplicate. `isOwn` says that the entry was the
-   * record's before, and so has an expiry that suits it.
+   * The entries to put: all that the record needs, unless it keeps them or is a duplicate. `isOwn` says that the entry
+   * was the record's before, and so has an expiry that suits it.
    */
   readonly held: readonly { readonly entryKey: string; readonly isOwn: boolean }[];
   /** The entries to delete. */

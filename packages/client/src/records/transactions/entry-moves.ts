@@ -48,13 +48,29 @@ export async function readChange(read: CheckedRead, record: WrittenRecord, canKe
   const [existed, exists] = [before !== undefined, after !== undefined];
   const expiry = expiryAfter(existed, writes);
   const mayKeep = canKeep && writes.length === 1 && writes[0]?.type === 'put' && expiry.type === 'keep';
+  const raw =
+    mayKeep && before && old && indexes.format.validating.readsOutput ? storedForm(indexes, key, before) : old;
   const moves = indexes.all.map((index): Move => {
     const stored = entriesOfStored(index, old, before);
     const [from, to] = [new Set(stored), new Set(targets?.get(index))];
-    const isSame = stored !== undefined && from.size === to.size && stored.every((entryKey) => to.has(entryKey));
-    return { index, from, to, isKept: mayKeep && isSame };
+    // An earlier schema, such as one without a default, may have given the record other entries than today's does.
+    const isKept = mayKeep && areSame(stored, to) && (raw === old || areSame(entriesOfStored(index, raw, before), to));
+    return { index, from, to, isKept };
   });
   return { indexes, key, writes, existed, exists, expiry, isTouch, moves };
+}
+
+function areSame(entryKeys: readonly string[] | undefined, others: ReadonlySet<string>): boolean {
+  return entryKeys?.length === others.size && entryKeys.every((entryKey) => others.has(entryKey));
+}
+
+/** Returns undefined if the codec fails. */
+function storedForm({ format }: BucketIndexes, key: string, stored: Versioned): BucketEntry<unknown> | undefined {
+  try {
+    return { key, version: stored.version, value: format.formsOf(key).decode(new Uint8Array(stored.value)) };
+  } catch {
+    return undefined;
+  }
 }
 
 /** The entries of an invalid record are unknown. Only its entry list can release them. */
