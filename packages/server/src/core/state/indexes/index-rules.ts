@@ -109,10 +109,11 @@ export class IndexRules {
   /** Reads what the rules read for a change of the key, and calls back with each entry that may be released. */
   probe(key: Uint8Array, probe: ReadProbe, onListed: (entry: Uint8Array) => void, step?: IndexedStep): void {
     for (const { type, index } of this.#indexes.rolesOf(key)) {
-      if (step !== undefined && !mayChangeList(step, index)) continue;
+      if (step?.marker !== undefined && !equalBytes(step.marker, index.marker)) continue;
       if (type === 'record') {
         probe.read(() => this.#indexes.isMarked(index, key));
-        if (probe.listedEntries >= RELEASED_PER_LOG_ENTRY_MAX) continue;
+        const isKept = coverageOf({ covers: step?.covers, index })?.isKept === true;
+        if (isKept || probe.listedEntries >= RELEASED_PER_LOG_ENTRY_MAX) continue;
         probe.read(() => {
           const listed = this.#indexes.listOf(index, key);
           probe.countListed(listed.length);
@@ -274,12 +275,7 @@ export class IndexRules {
   }
 }
 
-function mayChangeList({ marker, covers }: IndexedStep, index: RegisteredIndex): boolean {
-  if (marker !== undefined) return equalBytes(marker, index.marker);
-  return covers?.some((each) => each.isKept && equalBytes(each.marker, index.marker)) !== true;
-}
-
-function coverageOf({ covers, index }: ChangeInIndex): Coverage | undefined {
+function coverageOf({ covers, index }: Pick<ChangeInIndex, 'covers' | 'index'>): Coverage | undefined {
   return covers?.find(({ marker }) => equalBytes(marker, index.marker));
 }
 
