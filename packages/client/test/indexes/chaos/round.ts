@@ -43,8 +43,8 @@ const STRIKES: readonly Strike[] = [
   'client-cut',
 ];
 const EXPIRIES = [{}, {}, {}, { ttlMs: 100 }, { ttlMs: 300 }, { keepTtl: true }];
-/** The longest time that the cluster and the clients may take for their background work. */
-const REST_MS_MAX = 10_000;
+/** The longest time for the background work of the cluster and the clients. A build waits 10 s for a silent one. */
+const REST_MS_MAX = 20_000;
 const STEP_MS = 100;
 /** How long a load runs in place of the build, if the round cannot wait for that. */
 const UNREADY_MS = 4000;

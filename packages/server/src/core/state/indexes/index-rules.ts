@@ -6,7 +6,7 @@
  */
 import { bytesToMapKey, equalBytes } from '@kvorum/common';
 import type { Coverage, IndexOperation } from '@kvorum/common/internal';
-import { INDEX_ENTRIES_PER_RECORD_MAX } from '@kvorum/common/internal';
+import { INDEX_ENTRIES_PER_RECORD_MAX, isEntryKey } from '@kvorum/common/internal';
 import type { KeyTable } from '../key-value/key-table.ts';
 import type { ReadProbe } from '../read-probe.ts';
 import { recordNamedBy } from './index-records.ts';
@@ -108,7 +108,10 @@ export class IndexRules {
 
   /** Reads what the rules read for a change of the key, and calls back with each entry that may be released. */
   probe(key: Uint8Array, probe: ReadProbe, onListed: (entry: Uint8Array) => void, step?: IndexedStep): void {
-    for (const { type, index } of this.#indexes.rolesOf(key)) {
+    const roles = this.#indexes.rolesOf(key);
+    // The history records the holder of an entry, even if its own index is not registered.
+    if (roles.length === 0 && isEntryKey(key)) probe.read(() => this.#keys.get(key));
+    for (const { type, index } of roles) {
       if (step?.marker !== undefined && !equalBytes(step.marker, index.marker)) continue;
       if (type === 'record') {
         probe.read(() => this.#indexes.isMarked(index, key));
