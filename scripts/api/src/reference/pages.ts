@@ -202,7 +202,8 @@ function limits(root: string): string[] {
     '## Indexes',
     'A cluster registers about 15,000 [indexes](../guide/indexes.md) if it has up to 4 partitions, 5,000 with 12, and 480 with 128 or more. ' +
       'Each index of each bucket and namespace counts, and one access token gets at most three quarters of the room. ' +
-      'A bucket has at most 128, with those of the buckets around it.',
+      'A bucket has at most 128, with those of the buckets around it. ' +
+      'Each [copy](../guide/indexes.md#adding-changing-and-removing-an-index) for another function counts too, and a ninth copy replaces the least recently used one.',
     'A further index is never ready: its look-ups, and writes of new unique values, scan the bucket. ' +
       'They stay correct, and are fast enough for a small bucket. `reindex()` and a scan that times out fail with the reason `table-full`. ' +
       'Drop unused indexes, or give many large tenants one bucket, with the tenant as the first part of a tuple.',

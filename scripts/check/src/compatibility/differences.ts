@@ -118,6 +118,50 @@ export const EXPECTED_DIFFERENCES: readonly Difference[] = [
       'the registration of an index > is left out with one warning if the cluster has no room, and the index works without it',
     ],
   ),
+  ...replaced(
+    'A record with an absent part of a tuple is in the index.',
+    [
+      'client/test/indexes/indexes.test.ts',
+      'undated',
+      'a range > has bounds, prefixes, a limit and a cursor, in both directions',
+    ],
+    [
+      'client/test/indexes/several-values.test.ts',
+      'a length of 4 but got 5',
+      'an index with several values per record > finds a record under each value, and follows its changes',
+    ],
+  ),
+  ...replaced('A changed function of an index gets its own entries, without a warning.', [
+    'client/test/indexes/look-ups.test.ts',
+    'new name',
+    'with 1 partitions > warn of a changed function',
+    'with 4 partitions > warn of a changed function',
+  ]),
+  ...harmless(
+    'An index has a further key, its copy list, which a new client reads.',
+    [
+      'client/test/indexes/indexes.test.ts',
+      'expected 4 to be 2',
+      'a unique index > finds a record in a new bucket without reindex(), and follows its changes',
+    ],
+    [
+      'client/test/indexes/reindex.ci.test.ts',
+      '#copies,',
+      'reindex > reads single keys only where the entries differ from the records',
+      'index format 1 > is written',
+    ],
+    [
+      'client/test/indexes/covering-writes.ci.test.ts',
+      "to deeply equal [ 'atomic' ]",
+      'a put in a bucket within one partition > is one request, also in a new client, and replaces the old entries',
+    ],
+  ),
+  ...harmless('An update that keeps its unique value does not read the entry.', [
+    'client/test/indexes/covering-writes.ci.test.ts',
+    "expected [ 'get', 'atomic' ]",
+    'a bucket in several partitions > does not settle for an update that keeps its unique value',
+    'a bucket in one partition > does not settle for an update that keeps its unique value',
+  ]),
   ...replaced('A subscription begins when its command arrives.', [
     'redis/test/subscription-order.test.ts',
     'to be',

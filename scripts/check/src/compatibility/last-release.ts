@@ -10,6 +10,11 @@ export const LEFT_OUT: readonly LeftOut[] = [
     reason: 'It counts requests while the index builds itself in the background.',
   },
   {
+    file: 'packages/client/test/indexes/covering-writes.ci.test.ts',
+    literal: 'refuses a value whose holder is repaired, and loses its entry again in pass %i',
+    reason: "It orders a new client's requests by their number, which the client's spot check changes.",
+  },
+  {
     file: 'packages/client/test/indexes/migration.ci.test.ts',
     literal: 'begins when the cluster is finalized',
     reason: 'It pretends cluster version 7, and races with the background build.',
