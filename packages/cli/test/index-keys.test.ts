@@ -26,10 +26,10 @@ it.each(['keys shop/', 'scan shop/', 'keys shop/ --snapshot'])('%s omits the ind
 
 it('counts the keys of indexes only if the prefix names them', async () => {
   expect((await run('count shop/')).out.trim()).toBe(String(records.length));
-  expect((await run("count 'shop/users#index#'")).out.trim()).toBe('3');
+  expect((await run("count 'shop/users#index#'")).out.trim()).toBe('4');
 });
 
 it('lists the index that the prefix names', async () => {
   const { out, err } = await run("keys 'shop/users#index#'");
-  expect([keysIn(out)?.length, err]).toEqual([3, '']);
+  expect([keysIn(out)?.length, err]).toEqual([4, '']);
 });

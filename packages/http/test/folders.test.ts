@@ -71,7 +71,7 @@ it('stops a count at its timeout', async () => {
   expect(await api.send('GET', '/v1/count?timeout=1ms')).toMatchObject({ status: 503, json: { code: 'timeout' } });
 });
 
-it("folds a bucket's indexes into one folder, which holds one folder per index", async () => {
+it("folds a bucket's indexes into one folder, which holds a folder per index and per copy list", async () => {
   const indexes = { email: { unique: true, key: (user) => user.email }, team: { key: (user) => user.team } };
   const users = api.client.bucket('shop/users', { indexes });
   for (const name of ['ada', 'ben']) await users.put(name, { email: name, team: 'red' });
@@ -79,7 +79,7 @@ it("folds a bucket's indexes into one folder, which holds one folder per index",
   for (const [prefix, names] of [
     ['shop/', [root, 'shop/users/']],
     ['shop/users#in', [root]],
-    [root, [`${root}nteam,`, `${root}uemail,`]],
+    [root, ['nteam#copies,', 'nteam,', 'uemail#copies,', 'uemail,'].map((name) => root + name)],
   ]) {
     const query = `prefix=${encodeURIComponent(prefix)}`;
     expect(await pages(`${query}&separator=/&limit=1`)).toEqual(names.map((name) => [`[${name}]`]));

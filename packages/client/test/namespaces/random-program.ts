@@ -133,6 +133,8 @@ function comparable(outcome: unknown): unknown {
   if (Array.isArray(outcome)) return outcome.map(comparable);
   if (outcome instanceof Error) return outcome.name;
   if (typeof outcome !== 'object' || outcome === null) return outcome;
+  // The value of an index's copy list has a time, a revision and a digest of its stored key.
+  if ('keyText' in outcome && String(outcome.keyText).endsWith('#copies,')) return outcome.keyText;
   const fields = Object.entries(outcome).filter(
     ([name, field]) =>
       !OF_PARTITIONS.has(name) && !OF_THE_RUN.has(name) && !(name === 'cursor' && typeof field === 'string'),

@@ -8,7 +8,7 @@ import { Cluster } from '@kvorum/test-support/servers/cluster';
 import { WAIT_MS_MAX } from '@kvorum/test-support/servers/deadline';
 import { Release } from '@kvorum/test-support/servers/release';
 import { Workers } from '@kvorum/test-support/servers/workers';
-import { beforeAll, expect, it } from 'vitest';
+import { beforeAll, it } from 'vitest';
 import type { User, Users } from '../indexes/deployment.ts';
 import { compareWithScans, COUNTS, runThroughKill, userOf, valueOf, write } from '../indexes/deployment.ts';
 

@@ -60,7 +60,7 @@ it('survives a backup and an export', async () => {
   await usersIn(await source.connect()).create('ada', ada, { ttlMs: 3_600_000 });
   expect(await run(source, 'keys')).toBe('users/ada\n');
   expect(await run(source, 'keys', 'users#index#')).toBe(
-    'users#index#uemail,\nusers#index#uemail,sada@example.2ecom,\n',
+    'users#index#uemail#copies,\nusers#index#uemail,\nusers#index#uemail,sada@example.2ecom,\n',
   );
 
   const [backup, exported] = ['backup', 'export.jsonl'].map((name) => bench.directory(name));
