@@ -175,11 +175,12 @@ export const indexBugs = [
   ]),
 
   // Scans in place of an index that is not ready.
-  mutant('scan-without-snapshot', 'A scan for a unique value reads no snapshot.', moved('cannot be claimed'), [
-    'ScanQueue.#showSnapshot',
-    'snapshot: true',
-    'snapshot: false',
-  ]),
+  mutant(
+    'scan-without-snapshot',
+    'A scan for a unique value reads no snapshot.',
+    moved('during every scan cannot be claimed'),
+    ['ScanQueue.#showSnapshot', 'snapshot: true', 'snapshot: false'],
+  ),
   mutant('scan-ignores-writes', 'A small bucket is never read again.', chaos('unready'), [
     'ScanQueue.#run',
     'await KeySource.use(context, { timeoutMs }, (source) => readIfQuiet(source, index.format))',
