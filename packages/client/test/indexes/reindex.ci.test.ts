@@ -115,7 +115,7 @@ describe('reindex', () => {
   });
 
   it('repairs a record that an update changes meanwhile without naming its entries', async () => {
-    const key = (sign: number) => (record: { n: number }) => sign * record.n;
+    const key = (sign: number) => (record: { n: number }) => (sign > 0 ? undefined : -record.n);
     const by = (sign: number) => client.bucket('kept', { indexes: { n: { key: key(sign), version: 1 } } });
     await by(1).put('a', { n: 1 });
     const { submit } = ClientContext.prototype;

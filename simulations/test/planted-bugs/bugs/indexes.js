@@ -213,7 +213,7 @@ export const indexBugs = [
   mutant(
     'copy-joined-uncompared',
     'A new text of a function shares a copy whose entries differ.',
-    declared('a function that omits more records counts right, and gets its own copy'),
+    declared('with 1 partitions a function that omits more records counts right, and gets its own copy'),
     ['EntryComparison.agrees', 'this.#differences.isEmpty', 'true'],
   ),
   mutant(
