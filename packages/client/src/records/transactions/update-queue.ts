@@ -151,7 +151,7 @@ export class UpdateQueue {
   }
 
   /**
-   * Whether an update that has failed while it ran ahead must fail for good. An exception of the callback counts only
+   * Whether the failure of an update that has run ahead is final. An exception of the callback counts only
    * if the value that it received was committed, and is still current.
    */
   async #isFinal(error: unknown, update: Update, follower: Follower): Promise<boolean> {
