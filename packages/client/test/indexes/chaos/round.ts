@@ -43,8 +43,10 @@ const STRIKES: readonly Strike[] = [
   'client-cut',
 ];
 const EXPIRIES = [{}, {}, {}, { ttlMs: 100 }, { ttlMs: 300 }, { keepTtl: true }];
-/** The longest time for the background work of the cluster and the clients. A build waits 10 s for a silent one. */
-const REST_MS_MAX = 20_000;
+/** The longest time that the cluster and the clients may take for their background work. */
+const REST_MS_MAX = 10_000;
+/** How long a function waits for a build that another one has abandoned. */
+const BUILD_SILENCE_MS = 10_000;
 const STEP_MS = 100;
 /** How long a load runs in place of the build, if the round cannot wait for that. */
 const UNREADY_MS = 4000;
@@ -177,7 +179,8 @@ export class Round {
       ...(copies === undefined || stored.readyCopies === copies ? [] : [`${stored.readyCopies} copies are ready`]),
       ...(mixesCopies ? [] : [...stored.backlog(), ...stored.staleEntries()]),
     ];
-    for (let pauseMs = STEP_MS; pauseMs < REST_MS_MAX && leftovers().length > 0; pauseMs *= 2) {
+    const restMsMax = mixesCopies ? REST_MS_MAX + BUILD_SILENCE_MS : REST_MS_MAX;
+    for (let pauseMs = STEP_MS; pauseMs < restMsMax && leftovers().length > 0; pauseMs *= 2) {
       if (!this.#load.isCovered) await this.#time.until(lookUpAll());
       await this.#time.pass(pauseMs);
     }
